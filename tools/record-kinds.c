@@ -23,6 +23,7 @@ static void print_kind(const RecordKind *kind, const char *owner)
                 [RESTORE_NEVER] = "no",
                 [RESTORE_MISSING] = "if missing",
                 [RESTORE_WITH_STORAGE] = "with its storage",
+                [RESTORE_MISSING_OR_NAMED] = "if missing or named",
                 [RESTORE_NAMED] = "if named",
                 [RESTORE_ALWAYS] = "yes",
         };

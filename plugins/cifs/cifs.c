@@ -76,7 +76,7 @@ static int cifs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, ST
 {
         static const struct storaged_finding soft = {
                 sizeof(soft), "SOFT_MOUNT", "warning", SOFT_TEXT,
-                "add 'hard' to its options, then unmount it on each node while no guest uses it"
+                "unmount it on each node while no guest uses it; storaged mounts it hard, unless its options say soft"
         };
         const char *options = ((NetStore *) fs)->mount.options, *missing = share_find_missing_option(options);
         char summary[128];

@@ -16,6 +16,8 @@
 #define SMB_PORT 445
 #define CREDENTIALS_MAX 65536
 #define QEMU_USER "libvirt-qemu"
+#define CONTAINER_GROUP 100000u /* where Proxmox VE begins to map the groups of containers */
+#define SUBGID_MAX (1u << 20)
 #define SLASHES "/\\"
 
 const char *share_find_option(const char *options, const char *key)
@@ -219,6 +221,19 @@ const char *share_find_missing_option(const char *options)
         return only_root_writes && getpwnam(QEMU_USER) ? "uid=" QEMU_USER : NULL;
 }
 
+/* Returns the group that root has in an unprivileged container: the first of root's subordinate groups. */
+static unsigned get_container_group(void)
+{
+        AUTO(freep) char *text = NULL;
+        unsigned first;
+
+        (void) text_read("/etc/subgid", SUBGID_MAX, &text);
+        for (char *rest = text; rest;)
+                if (sscanf(strsep(&rest, "\n"), "root:%u:", &first) == 1 && first >= CONTAINER_GROUP)
+                        return first;
+        return CONTAINER_GROUP;
+}
+
 /*
  * Adds the options for the owner and mode of files. All files of a mount have one owner and mode, which libvirt can't
  * change. By default every user could read them.
@@ -229,7 +244,10 @@ static void add_owner(const Share *s, bool has_disks, StrBuf *b)
 
         if (!share_find_option(s->options, "file_mode"))
                 strbuf_adds(b, ",file_mode=0750");
-        if (qemu && has_disks && !share_find_option(s->options, "uid"))
+        if (is_proxmox()) {
+                if (!share_find_option(s->options, "gid"))
+                        strbuf_addf(b, ",gid=%u", get_container_group());
+        } else if (qemu && has_disks && !share_find_option(s->options, "uid"))
                 strbuf_addf(b, ",uid=%u", qemu->pw_uid);
         else if (qemu && !share_find_option(s->options, "gid"))
                 strbuf_addf(b, ",gid=%u", qemu->pw_gid);
@@ -240,8 +258,9 @@ char *share_mount_options(const Share *s, bool has_disks, int credentials)
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         strbuf_addf(&b, "vers=%s", s->version[0] ? s->version : "default");
-        if (!share_find_option(s->options, "hard"))
-                strbuf_adds(&b, ",soft");
+        /* A guest must wait for a server that restarts. On a soft mount it would get errors, and lose cached data. */
+        if (!share_find_option(s->options, "hard") && !share_find_option(s->options, "soft"))
+                strbuf_adds(&b, has_disks ? ",hard" : ",soft");
         /* Without nosharesock, the kernel reuses another mount's login, and the server doesn't check our access. */
         strbuf_adds(&b, ",nosharesock");
         /*
@@ -255,8 +274,7 @@ char *share_mount_options(const Share *s, bool has_disks, int credentials)
          */
         if (has_disks)
                 strbuf_adds(&b, ",closetimeo=0");
-        if (!is_proxmox())
-                add_owner(s, has_disks, &b);
+        add_owner(s, has_disks, &b);
         if (credentials >= 0)
                 strbuf_addf(&b, ",credentials=/proc/self/fd/%d", credentials);
         else if (!has_login_in_options(s))

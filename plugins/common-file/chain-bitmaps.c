@@ -2,6 +2,7 @@
 #include "common-file/chain-bitmaps.h"
 
 #include "base/try.h"
+#include "common-file/chain-access.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -47,6 +48,7 @@ int chain_drop_bitmaps(FileStore *fs, STORAGED_VOL, const Chain *c, struct stora
 
         for (size_t i = 0; c->has_old_bitmaps && i < c->n; i++) {
                 TRY(layout_image_path(fs, vol->vmid, c->links[i].file, rel, err));
+                chain_allow_writing(fs, rel); /* until the next activation */
                 TRY(file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, err));
         }
         return 0;

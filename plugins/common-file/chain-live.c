@@ -12,6 +12,7 @@
 
 #include "base/alloc.h"
 #include "base/try.h"
+#include "common-file/chain-access.h"
 #include "common-file/chain.h"
 #include "common-file/holders.h"
 #include "common/chain-step.h"
@@ -129,6 +130,7 @@ static int set_backing(FileStore *fs, STORAGED_VOL, const char *child, const cha
         TRY(store_absolute(fs, rel, path, err));
         TRY(chain_path(fs, vol, snap, snap_rel, err));
         TRY(store_may_commit(fs, err));
+        chain_allow_writing(fs, rel);
         return store_qemu_img(fs,
                               (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b",
                                                       strrchr(snap_rel, '/') + 1, "-F", "qcow2", path, NULL },
@@ -186,7 +188,9 @@ static int rename_image(FileStore *fs, STORAGED_VOL, const char *from, const cha
 
         TRY(image_path(fs, vol, from, from_rel, err));
         TRY(image_path(fs, vol, to, to_rel, err));
-        if (!chain_is_top(to))
+        if (chain_is_top(to))
+                chain_allow_writing(fs, from_rel);
+        else
                 TRY(note_write(fs, vol, from, to, err));
         TRY(store_fault(fs, "chain.renaming", err));
         TRY(store_may_commit(fs, err));

@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common-file/chain-access.h"
 #include "common-file/chain-bitmaps.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
@@ -308,6 +309,8 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
          */
         if (r == 0 && c->has_bitmaps && !c->has_old_bitmaps && chain_path(fs, vol, snap, rel, &ignored) == 0)
                 (void) file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, &ignored);
+        if (r == 0)
+                chain_protect_snapshots(fs, vol);
         return r;
 }
 
@@ -567,10 +570,15 @@ int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, 
         r = store_may_commit(fs, err) ?: note_deleting(fs, vol, snap, err);
         if (r < 0)
                 return r;
-        if (at + 1 == c->n)
+        chain_allow_writing(fs, child_rel); /* `qemu-img commit` opens its source for writing, too */
+        if (at + 1 == c->n) {
+                chain_allow_writing(fs, rel);
                 r = merge_oldest(fs, vol, rel, child_rel, err);
-        else
+        } else {
                 r = merge_upwards(fs, rel, child_rel, c->links[at + 1].file, err);
+        }
+        if (r == 0)
+                chain_protect_snapshots(fs, vol);
         if (r == 0 || at + 1 < c->n) /* a merge upwards leaves the snapshot as it was */
                 chain_forget_deleting(fs, vol, snap);
         return r < 0 ? r : store_fault(fs, "delete-snapshot.done", err);

@@ -10,6 +10,8 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/try.h"
+#include "common-file/chain-access.h"
 #include "common-file/chain.h"
 #include "common-file/layout.h"
 #include "common-file/listing.h"
@@ -145,7 +147,9 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         if (r < 0)
                 return snap ? store_fail(fs, err, r, "activate", rel)
                             : store_fail_volume(fs, err, r, "activate", vol, rel);
-        return fs->has_chain && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE
-                       ? chain_reconcile_rename(fs, vol, err)
-                       : 0;
+        if (!fs->has_chain || !layout_is_image(vol) || mode != STORAGED_ACTIVATION_EXCLUSIVE)
+                return 0;
+        TRY(chain_reconcile_rename(fs, vol, err));
+        chain_protect_snapshots(fs, vol);
+        return 0;
 }

@@ -78,7 +78,8 @@ int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *
                 s.bytes = family.items->bytes;
         if (!snap)
                 return copy_data(z, vol->name, zfs_is_subvol(vol), &s, false, err);
-        r = is_now ? clone_current_state(z, family.items, err) : zfs_create_clone(z, family.items, snap, z->temporary, err);
+        r = is_now ? clone_current_state(z, family.items, err)
+                   : zfs_create_clone(z, family.items, snap, z->temporary, err);
         if (r == 0)
                 r = copy_data(z, z->temporary, zfs_is_subvol(vol), &s, false, err);
         zfs_discard(z, z->temporary);

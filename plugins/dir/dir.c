@@ -13,14 +13,20 @@
 
 #include <storaged/plugin.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
+#include "base/try.h"
 #include "common-file/filestore.h"
 #include "common-file/layout.h"
+#include "dir/separate-mount.h"
+#include "wire/json-literal.h"
 
 typedef struct Dir {
         FileStore store;   /* must be first: the operations of the file store get a pointer to this struct */
         char *mount_point; /* must be a mount point; NULL: no such check */
         uint64_t root_dev, root_ino;
+        bool may_lack_mount_point; /* nobody has set is_mountpoint, not even to no */
+        bool may_lack_shared;      /* the storage is for several nodes, and not shared */
 } Dir;
 
 static bool is_word(const char *s, const char *const *words)
@@ -44,25 +50,6 @@ static const char *wanted_mount(const struct storaged_config *config, const char
         return is_word(v, yes_words) ? path : v;
 }
 
-/* A mount point is the root of a mount (since kernel 5.8), or on another device than its parent. */
-static int is_mounted(const char *path)
-{
-        char parent[TREE_PATH_MAX];
-        struct statx x, up;
-        int n;
-
-        if (statx(AT_FDCWD, path, 0, STATX_TYPE, &x) < 0)
-                return -errno;
-        if (x.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT)
-                return !!(x.stx_attributes & STATX_ATTR_MOUNT_ROOT);
-        n = snprintf(parent, sizeof(parent), "%s/..", path);
-        if (n < 0 || (size_t) n >= sizeof(parent))
-                return -ENAMETOOLONG;
-        if (statx(AT_FDCWD, parent, 0, STATX_TYPE, &up) < 0)
-                return -errno;
-        return x.stx_dev_major != up.stx_dev_major || x.stx_dev_minor != up.stx_dev_minor;
-}
-
 /* A network file system whose export was replaced, or a FUSE file system whose server has died. */
 static bool is_dead_mount(int code)
 {
@@ -81,7 +68,7 @@ static int fail_dead_mount(Dir *d, int code, struct storaged_error *err)
 
 static int check_mounted(Dir *d, struct storaged_error *err)
 {
-        int r = d->mount_point ? is_mounted(d->mount_point) : 1;
+        int r = d->mount_point ? path_is_mount_point(d->mount_point) : 1;
 
         if (r > 0)
                 return 0;
@@ -145,9 +132,47 @@ static int dir_reach(FileStore *fs, unsigned planes, struct storaged_error *err)
         return r < 0 || (planes & FILESTORE_ROOT_ONLY) ? r : follow_links(fs, err);
 }
 
+static int tell(storaged_finding_fn fn, void *userdata, const char *code, const char *summary, const char *action)
+{
+        return fn(userdata,
+                  &(struct storaged_finding) { sizeof(struct storaged_finding), code, "warning", summary, action });
+}
+
+/* Names the settings that a new storage gets by itself. Setting them here could stop the storage on another node. */
+static int dir_health(FileStore *fs, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
+{
+        const Dir *d = (Dir *) fs;
+        SeparateMount mount;
+        int r = 0;
+
+        (void) err;
+        if (separate_mount_find(fs->host->root, fs->path, &mount) <= 0)
+                return 0;
+        if (d->may_lack_mount_point) {
+                AUTO(freep)
+                char *summary = xasprintf(
+                        MSG(MOUNT_NOT_CHECKED, "if %s is not mounted, volumes are written to the file system below it"),
+                        mount.point);
+                AUTO(freep) char *action = xasprintf("pvesm set %s --is_mountpoint '%s'", fs->storage, mount.point);
+
+                r = tell(fn, userdata, "MOUNT_NOT_CHECKED", summary, action);
+        }
+        if (r == 0 && d->may_lack_shared && mount.is_network) {
+                AUTO(freep) char *action = xasprintf("pvesm set %s --shared 1", fs->storage);
+
+                r = tell(fn, userdata, "DIRECTORY_NOT_SHARED",
+                         MSG(DIRECTORY_NOT_SHARED,
+                             "it is on a network file system, but not shared, so its volumes have "
+                             "no cluster-wide lease"),
+                         action);
+        }
+        return r;
+}
+
 static const FileStoreKind dir_kind = {
         .type = "dir",
         .reach = dir_reach,
+        .health = dir_health,
 };
 
 static int dir_check_config(const struct storaged_host *host, const struct storaged_config *config,
@@ -189,7 +214,7 @@ static int dir_start(const struct storaged_host *host, const struct storaged_con
                      struct storaged_error *err)
 {
         AUTO(dir_stopp) Dir *d = calloc(1, sizeof(*d));
-        const char *mount;
+        const char *nodes = storaged_config_get(config, "nodes"), *mount;
         int r;
 
         if (!d)
@@ -197,6 +222,8 @@ static int dir_start(const struct storaged_host *host, const struct storaged_con
         r = filestore_init(&d->store, &dir_kind, host, config, err);
         if (r < 0)
                 return r;
+        d->may_lack_mount_point = !storaged_config_get(config, "is_mountpoint");
+        d->may_lack_shared = !storaged_config_get_bool(config, "shared") && (!nodes || strchr(nodes, ','));
         mount = wanted_mount(config, d->store.path);
         d->mount_point = mount ? strdup(mount) : NULL;
         if (mount && !d->mount_point)
@@ -302,18 +329,6 @@ static int dir_identify(void *self, const struct storaged_identify_spec *spec, s
         return 0;
 }
 
-/* A trial creates no directory. It uses the one in which the activation would create the path. */
-static void shorten_to_existing(char *path)
-{
-        struct stat st;
-
-        while (path[1] && lstat(path, &st) < 0 && errno == ENOENT) {
-                char *slash = strrchr(path, '/');
-
-                slash[slash == path] = '\0';
-        }
-}
-
 static int dir_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                            struct storaged_identity *ret_identity, STORAGED_ERR)
 {
@@ -322,8 +337,9 @@ static int dir_try_storage(void *self, const struct storaged_identify_spec *spec
         struct stat root;
         int r;
 
+        /* A trial creates no directory. It uses the one in which the activation would create the path. */
         if (d->store.is_creating_base)
-                shorten_to_existing(d->store.path);
+                path_shorten_to_existing(d->store.path);
         r = dir_identify(d, &no_mark, ret_identity, err);
         if (r < 0) {
                 (void) snprintf(err->param, sizeof(err->param), "path");
@@ -336,6 +352,27 @@ static int dir_try_storage(void *self, const struct storaged_identify_spec *spec
                                 d->store.path);
         return filestore_try(&d->store, spec, ret, &ret_identity->mark, err);
 }
+
+/* The only action, find-mount. It answers {"mount", "network"}, or null if the path has no mount of its own. */
+static int dir_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
+                   storaged_json_fn fn, void *userdata, STORAGED_ERR)
+{
+        AUTO_JSON *answer = NULL;
+        SeparateMount mount;
+
+        (void) self, (void) action, (void) err;
+        if (separate_mount_find(host->root, storaged_config_get(args, "path"), &mount) <= 0)
+                return 0; /* a path that can't be examined fails at the activation, with a better message */
+        answer = JSON_OBJECT(J_STRING("mount", mount.point), J_BOOL01("network", mount.is_network));
+        return fn(userdata, json_text(answer), strlen(json_text(answer)));
+}
+
+static const struct storaged_property path_param[] = { { .name = "path", .flags = STORAGED_PROPERTY_REQUIRED }, { 0 } };
+
+static const struct storaged_action actions[] = {
+        { "find-mount", "Find the file system that is mounted for a path.", STORAGED_ACTION_READ, path_param },
+        { 0 },
+};
 
 static const struct storaged_property dir_properties[] = {
         { .name = "path", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
@@ -392,6 +429,8 @@ static struct storaged_plugin dir_plugin = {
         .deactivate_storage = dir_deactivate_storage,
         .status = dir_status,
         .identify = dir_identify,
+        .actions = actions,
+        .act = dir_act,
         FILESTORE_OPERATIONS,
         .capabilities = STORAGED_CAPABILITIES_FILES FILESTORE_CAPABILITIES,
 };

@@ -238,12 +238,13 @@ static int check_order(const Export *e, const SnapList *snaps, const struct stor
 
         if (base < 0 || last < 0)
                 return base < 0 ? base : last;
-        return base < last || !spec->snapshot ? 0
-                           : error_set_param(e->err, -EINVAL, "base",
-                                             "storage '%s': " MSG(SNAPSHOT_NOT_OLDER_THAN,
-                                                                  "snapshot '%s' of '%s' is not older than '%s': the "
-                                                                  "base must be the older one"),
-                                             e->pipe.store->cluster.storage, spec->base, e->name, spec->snapshot);
+        return base < last || !spec->snapshot
+                       ? 0
+                       : error_set_param(e->err, -EINVAL, "base",
+                                         "storage '%s': " MSG(SNAPSHOT_NOT_OLDER_THAN,
+                                                              "snapshot '%s' of '%s' is not older than '%s': the "
+                                                              "base must be the older one"),
+                                         e->pipe.store->cluster.storage, spec->base, e->name, spec->snapshot);
 }
 
 /* The size at the beginning of the stream is the size of the newest state. */

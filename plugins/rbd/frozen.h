@@ -15,7 +15,8 @@ typedef struct Frozen {
 
 /* Takes the snapshot, and opens it. While it is open, its watcher shows the other nodes that the exporter lives. */
 int frozen_open(RbdStore *s, const char *name, Frozen *ret_frozen, rbd_image_t *ret, STORAGED_ERR);
-/* Removes the snapshot. Fails if `result` is an error, or if what was read may be wrong because the snapshot is gone. */
+/* Removes the snapshot. Fails if `result` is an error, or if what was read may be wrong because the snapshot is gone.
+ */
 int frozen_end(RbdStore *s, const char *name, const Frozen *frozen, int result, STORAGED_ERR);
 /* Removes the snapshots of exporters that have died. After a failure, the next call tries again. */
 void frozen_sweep(RbdStore *s);

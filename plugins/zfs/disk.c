@@ -71,11 +71,26 @@ int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
 
 /* --- the ZfsAccess callbacks, which export volumes as LUNs and attach them to this node */
 
+int disk_make_synchronous(Zfs *z, const char *full, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+
+        TRY(ZFS_READ(z, &text, err, "get", "-Ho", "name", "-d1", "-t", "volume", "-s", "default", "sync", full));
+        for (char *rest = text; rest;) {
+                const char *volume = strsep(&rest, "\n"), *name = strrchr(volume, '/');
+
+                if (name && (str_skip(name, "/vm-") || str_skip(name, "/base-")))
+                        TRY(ZFS_RUN(z, err, "set", "sync=always", volume));
+        }
+        return 0;
+}
+
 static int publish(Zfs *z, const char *name, bool is_filesystem, int was_active, STORAGED_ERR)
 {
         Server *s = (Server *) z;
 
         (void) is_filesystem;
+        TRY(disk_make_synchronous(z, ZFS_FULL(z, name), err));
         if (was_active)
                 TRY(activate(s, name, &(Disk) { 0 }, err));
         else

@@ -132,6 +132,7 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
 
 static int activate_storage(void *self, STORAGED_ERR)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(table_deinit) Table table = { 0 };
         Server *s = self;
         int r = server_read_table(s, &table, err);
@@ -145,6 +146,8 @@ static int activate_storage(void *self, STORAGED_ERR)
                 return r;
         TRY(reconcile_activate(s->target, err));
         TRY(node_configure_multipath(self, true, err));
+        if (disk_make_synchronous(&s->zfs, s->zfs.dataset, &why) < 0) /* the guests must still start */
+                s->zfs.host->log(s->zfs.host->handle, STORAGED_LOG_WARNING, "%s", why.text);
         return zfs_sweep(self, err);
 }
 

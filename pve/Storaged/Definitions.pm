@@ -74,4 +74,25 @@ sub announce {
     return;
 }
 
+# Asks storaged whether a new directory is on a mount of its own, and whether the nodes share it. A directory must not
+# depend on storaged, so a failure is only a warning.
+sub complete_directory {
+    my ($storeid, $scfg) = @_;
+    my %params = map { $_ => $scfg->{$_} } grep { defined $scfg->{$_} } qw(path is_mountpoint);
+
+    $params{nodes}  = join ',', sort keys $scfg->{nodes}->%* if $scfg->{nodes} && $scfg->{nodes}->%*;
+    $params{shared} = 1 if $scfg->{shared}; # the dialog sends 0 unless its box was ticked
+    my $reply = change(change => POST => '/storage/' . escape($storeid) . '/announce', type => 'dir', %params);
+
+    if ($reply->{error}) {
+        warn "can't tell whether storage '$storeid' needs 'shared' or 'is_mountpoint': $reply->{error}\n";
+        return;
+    }
+    my $answer = data_of($reply) // return;
+    warn "storage '$storeid' is added as shared, because other nodes can reach its files\n" if $answer->{shared} && !$scfg->{shared};
+    $scfg->{shared} = 1 if $answer->{shared};
+    $scfg->{is_mountpoint} //= $answer->{is_mountpoint};
+    return;
+}
+
 1;

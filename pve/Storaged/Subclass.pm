@@ -102,6 +102,17 @@ sub rbd_methods {
 }
 
 # Adds the methods that declare storaged's properties, and those that notice when the administrator removes one.
+sub dir_methods {
+    my ($builtin) = @_;
+
+    return on_add_hook => sub {
+        my (undef, $storeid, $scfg, @more) = @_;
+
+        Storaged::Definitions::complete_directory($storeid, $scfg);
+        return $builtin->on_add_hook($storeid, $scfg, @more);
+    };
+}
+
 sub add_property_methods {
     my ($methods, $type, $builtin) = @_;
     my $delete = $methods->{on_delete_hook} // $builtin->can('on_delete_hook');
@@ -135,6 +146,7 @@ sub build {
     my %methods = $is_served ? volume_methods($builtin) : ();
 
     %methods = (%methods, rbd_methods($builtin)) if $type eq 'rbd';
+    %methods = (%methods, dir_methods($builtin)) if $type eq 'dir' && $is_served;
     add_property_methods(\%methods, $type, $builtin);
     *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
     @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);

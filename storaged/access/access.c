@@ -36,8 +36,9 @@ static const ClusterFileType users_file = { "user.cfg", "file-user_cfg", parse_u
 int access_open(Core *c)
 {
         static const ClusterFileType *const files[] = {
-                &users_file,     &login_domains_file, &login_shadow_file,   &login_token_file,
-                &login_tfa_file, &login_keys_file,    &login_sessions_file, NULL,
+                &users_file,          &login_domains_file, &login_shadow_file,
+                &login_token_file,    &login_tfa_file,     &login_keys_file,
+                &login_sessions_file, &login_logouts_file, NULL,
         };
 
         return cluster_files_open(c, files);

@@ -9,7 +9,7 @@
 #define LOGIN_SECRET_SIZE 37
 
 extern const ClusterFileType login_domains_file, login_shadow_file, login_token_file, login_tfa_file, login_keys_file,
-        login_sessions_file;
+        login_sessions_file, login_logouts_file;
 
 /* Sets Core.login. storaged-login is expected in the directory of storaged-worker. */
 int login_open(Core *c, const char *worker_path);
@@ -45,6 +45,11 @@ void login_on_users(Core *c, const void *before, const void *users);
  * the other nodes. A failed write is retried later.
  */
 void job_login_store_sessions(Job *j);
+
+/* Gets the issue time of the request's login ticket. Returns -ENOKEY if it has no valid one. */
+int login_get_ticket_time(Core *c, const LoginHeaders *h, int64_t *ret);
+/* Revokes the user's login tickets that have these issue times. */
+int job_login_log_out(Job *j, const char *user, const int64_t *issued, size_t n);
 
 /* --- checking passwords and issuing tickets */
 

@@ -342,6 +342,14 @@ const RecordKind sessions_record_kind = {
         .flags = RECORD_OPAQUE,
 };
 
+const RecordKind logouts_record_kind = {
+        .path = OURS "logouts.json",
+        ABOUT("0.7.0", "The issue times of the tickets that each user has logged out. Written at a logout, under the "
+                       "lock `storaged-logouts`, and expired tickets are dropped then."),
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
 const RecordKind abandoned_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "abandoned-workers",
@@ -413,6 +421,7 @@ const RecordKind *const core_record_kinds[] = {
         &https_fingerprint_record_kind,
         &ticket_keys_record_kind,
         &sessions_record_kind,
+        &logouts_record_kind,
         &abandoned_record_kind,
         &task_record_kind,
         &task_results_record_kind,

@@ -32,6 +32,7 @@ extern const RecordKind https_record_kind;
 extern const RecordKind https_fingerprint_record_kind;
 extern const RecordKind ticket_keys_record_kind;
 extern const RecordKind sessions_record_kind;
+extern const RecordKind logouts_record_kind;
 extern const RecordKind abandoned_record_kind;
 extern const RecordKind task_record_kind;
 extern const RecordKind task_results_record_kind;

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/parse.h"
@@ -62,6 +63,53 @@ bool networks_have(const StrList *networks, const char *address)
                         return true;
         }
         return false;
+}
+
+static bool is_ipv4(const uint8_t address[static 16])
+{
+        static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
+
+        return memcmp(address, mapped, sizeof(mapped)) == 0;
+}
+
+/* Parses one end of a range, or a network such as "10/8". Returns the length of the prefix, or -EINVAL. */
+static int parse_short_network(const char *text, size_t len, uint8_t ret[static 16])
+{
+        char part[64], full[sizeof(part) + 8];
+        int address_len, dots = 0;
+
+        for (; len > 0 && *text == ' '; len--)
+                text++;
+        while (len > 0 && text[len - 1] == ' ')
+                len--;
+        if (len >= sizeof(part))
+                return -EINVAL;
+        (void) snprintf(part, sizeof(part), "%.*s", (int) len, text);
+        address_len = (int) strcspn(part, "/");
+        for (int i = 0; i < address_len; i++)
+                dots += part[i] == '.';
+        const bool is_short = part[address_len] && !strchr(part, ':') && dots < 3;
+        (void) snprintf(full, sizeof(full), "%.*s%.*s%s", address_len, part, is_short ? 2 * (3 - dots) : 0, ".0.0.0",
+                        part + address_len);
+        return parse_network(full, ret);
+}
+
+int network_range_has(const char *range, const char *address)
+{
+        const char *dash = strchrnul(range, '-');
+        uint8_t have[16], first[16], last[16];
+        int bits;
+
+        if (str_eq(range, "all"))
+                return 1;
+        bits = TRY(parse_short_network(range, (size_t) (dash - range), first));
+        if (*dash && (bits != 128 || parse_short_network(dash + 1, strlen(dash + 1), last) != 128))
+                return -EINVAL;
+        if (parse_address(address, have) < 0 || is_ipv4(have) != is_ipv4(first))
+                return 0;
+        if (*dash)
+                return memcmp(first, have, 16) <= 0 && memcmp(have, last, 16) <= 0;
+        return has_same_prefix(have, first, bits);
 }
 
 void network_get_origin(const char *address, uint8_t ret[static 16])

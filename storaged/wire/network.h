@@ -11,6 +11,11 @@
 bool network_is_valid(const char *text);
 /* Whether one of the networks has this address. */
 bool networks_have(const StrList *networks, const char *address);
+/*
+ * Whether an address is in a range as pveproxy writes it: "all", FIRST-LAST, or ADDRESS[/BITS], where an IPv4 address
+ * may lack its trailing zeroes. Returns 1, 0, or -EINVAL for an invalid range.
+ */
+int network_range_has(const char *range, const char *address);
 /* Reduces an address to what counts as one client: an IPv4 address or an IPv6 /64. An invalid address gives zeroes. */
 void network_get_origin(const char *address, uint8_t ret[static 16]);
 /*

@@ -11,11 +11,22 @@
 #include "wire/json-rows.h"
 
 /* The names of the trait flags, in the order of their bits. */
-static const char *const flag_names[] = { "content-dirs", "local-path",       "mounted",
-                                          "trial-write",  "zeroes-allocate",  "sector-sizes",
-                                          "chain-only",   "group-locks",      "luns",
-                                          "host-streams", "volume-locks",     "activation-locks",
-                                          "loose-files",  "zeroes-new-space", "export-snapshots", NULL };
+static const char *const flag_names[] = { "content-dirs",
+                                          "local-path",
+                                          "mounted",
+                                          "trial-write",
+                                          "zeroes-allocate",
+                                          "sector-sizes",
+                                          "chain-only",
+                                          "group-locks",
+                                          "luns",
+                                          "host-streams",
+                                          "volume-locks",
+                                          "activation-locks",
+                                          "loose-files",
+                                          "zeroes-new-space",
+                                          "export-snapshots",
+                                          NULL };
 
 static const struct Text {
         const char *key;

@@ -184,7 +184,8 @@ static json_object *describe_volume(const Copy *c, const char *volume)
         if (resolve(c, &(CopyRequest) { volume }, &chain, &why) < 0)
                 JSON_SET(row, J_STRING("reason", why.text));
         else
-                JSON_SET(row, J_UINT("size", chain.bytes), J_INT("ctime", get_creation_time(&chain)), J_VALUE("layer-ids", describe_layers(&chain)));
+                JSON_SET(row, J_UINT("size", chain.bytes), J_INT("ctime", get_creation_time(&chain)),
+                         J_VALUE("layer-ids", describe_layers(&chain)));
         return row;
 }
 

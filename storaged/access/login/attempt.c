@@ -107,7 +107,7 @@ static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error 
         if (!o->is_renewal && !str_eq(owner, ROOT_USER))
                 return error_set(err, -EKEYREJECTED, "the ticket belongs to '%s'", owner);
         TRY(check_user(c, owner, err));
-        TRY(login_check_session(c, owner, signed_get_time(SIGNED_TICKET, text), err));
+        TRY(login_check_ticket(c, owner, signed_get_time(SIGNED_TICKET, text), err));
         if (!o->is_renewal)
                 log_info(ROOT_USER " asks for a ticket of user '%s'", o->user);
         return 0;
@@ -153,13 +153,15 @@ static int add_ticket(Core *c, const Outcome *o, json_object *answer)
 {
         KeyRing ring = login_get_keys(c);
         const char *factors = o->challenge ? json_text(o->challenge) : "";
-        int64_t now = time(NULL);
-        AUTO(freep) char *csrf = signed_make(&ring, SIGNED_CSRF, o->user, NULL, now);
-        AUTO(freep)
-        char *ticket = factors ? signed_make(&ring, o->challenge ? SIGNED_CHALLENGE : SIGNED_TICKET, o->user, factors,
-                                             now > o->since ? now : o->since)
-                               : NULL;
+        const SignedKind kind = o->challenge ? SIGNED_CHALLENGE : SIGNED_TICKET;
+        int64_t now = time(NULL), issued = now > o->since ? now : o->since;
+        AUTO(freep) char *csrf = signed_make(&ring, SIGNED_CSRF, o->user, NULL, now), *ticket = NULL;
 
+        /* A login in the same second as a logout would get the very ticket that was revoked. */
+        while (login_is_logged_out(c, o->user, issued))
+                issued++;
+        if (factors)
+                ticket = signed_make(&ring, kind, o->user, factors, issued);
         if (!ticket || !csrf || json_add_string(answer, "ticket", ticket) < 0)
                 return -ENOMEM;
         return json_add_string(answer, "CSRFPreventionToken", csrf);

@@ -12,13 +12,12 @@
 #include "access/login/state.h"
 #include "access/names.h"
 
-static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user, struct storaged_error *err)
+/* Checks the signature and the age of a login ticket, and gets its user and its issue time. */
+static int read_ticket(const KeyRing *ring, Slice ticket, char *ret_user, int64_t *ret_issued)
 {
         AUTO(freep) char *decoded = NULL;
-        KeyRing ring = login_get_keys(c);
-        const char *csrf = h->csrf ?: "";
         int64_t now = time(NULL);
-        int r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
+        int r = signed_check_ticket(ring, ticket, now, ret_user, LOGIN_ID_SIZE);
 
         /*
          * If the login ticket is invalid as it is, try it percent-decoded. Browsers encode the cookie and programs
@@ -26,15 +25,38 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
          */
         if (r < 0 && http_decode(ticket.data, ticket.len, false, &decoded) >= 0) {
                 ticket = (Slice) { decoded, strlen(decoded) };
-                r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
+                r = signed_check_ticket(ring, ticket, now, ret_user, LOGIN_ID_SIZE);
         }
+        if (r >= 0)
+                *ret_issued = signed_get_time(SIGNED_TICKET, ticket);
+        return r;
+}
+
+int login_get_ticket_time(Core *c, const LoginHeaders *h, int64_t *ret)
+{
+        KeyRing ring = login_get_keys(c);
+        char user[LOGIN_ID_SIZE];
+        Slice ticket;
+
+        if (credentials_find(h->cookie, h->authorization, &ticket) != CREDENTIALS_TICKET ||
+            read_ticket(&ring, ticket, user, ret) < 0)
+                return -ENOKEY;
+        return 0;
+}
+
+static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user, struct storaged_error *err)
+{
+        KeyRing ring = login_get_keys(c);
+        const char *csrf = h->csrf ?: "";
+        int64_t now = time(NULL), issued = 0;
+        int r = read_ticket(&ring, ticket, user, &issued);
+
         /*
          * Keep the wording of this error, because the client proxmox-api logs in again only after exactly this message.
          * The failure is not logged, because fail2ban would ban a user whose old browser tab still sends an expired
          * login ticket.
          */
-        if (r < 0 || access_check_caller(c, user, err) < 0 ||
-            login_check_session(c, user, signed_get_time(SIGNED_TICKET, ticket), err) < 0)
+        if (r < 0 || access_check_caller(c, user, err) < 0 || login_check_ticket(c, user, issued, err) < 0)
                 return error_set(err, -EKEYREJECTED, "permission denied - invalid PVE ticket");
         if (h->needs_csrf && signed_check(&ring, SIGNED_CSRF, user, (Slice) { csrf, strlen(csrf) }, now) < 0)
                 return error_set(err, -EKEYREJECTED, "Permission denied - invalid csrf token");

@@ -165,3 +165,22 @@ const char *domain_get_part(json_object *realm, const char *key, const char *par
         }
         return NULL;
 }
+
+const char *domain_get_mode(json_object *realm)
+{
+        const char *dflt = domain_get_flag(realm, "secure", false) ? "ldaps" : "ldap";
+
+        return json_get_string(realm, "mode") ?: dflt;
+}
+
+void domain_add_safe_defaults(json_object *options)
+{
+        const char *port = json_get_string(options, "port");
+        /* These ports, of LDAP and of Active Directory's global catalog, begin without TLS. */
+        const bool begins_plain = str_eq(port, "389") || str_eq(port, "3268");
+
+        if (!json_get(options, "mode") && !json_get(options, "secure"))
+                JSON_SET(options, J_STRING("mode", begins_plain ? "ldap+starttls" : "ldaps"));
+        if (!json_get(options, "verify") && !str_eq(domain_get_mode(options), "ldap"))
+                JSON_SET(options, J_STRING("verify", "1"));
+}

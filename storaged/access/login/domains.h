@@ -29,6 +29,13 @@ bool domain_is_type(json_object *realm, const char *type);
 /* Whether the realm is an LDAP or Active Directory server. */
 bool domain_is_directory(json_object *realm);
 bool domain_get_flag(json_object *realm, const char *key, bool dflt);
+/* Returns the protocol of a directory: "ldap", "ldaps" or "ldap+starttls". */
+const char *domain_get_mode(json_object *realm);
+/*
+ * Adds TLS and the check of the certificate to the options of a new directory, unless they say otherwise. They are
+ * written to the file, because a realm without them is unprotected, for Proxmox VE as well.
+ */
+void domain_add_safe_defaults(json_object *options);
 static inline bool domain_ignores_case(json_object *realm)
 {
         return !domain_get_flag(realm, "case-sensitive", true);

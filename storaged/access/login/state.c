@@ -117,7 +117,8 @@ int login_open(Core *c, const char *worker_path)
         if (!l)
                 return -ENOMEM;
         l->attempts = json_object_new_object();
-        if (!l->attempts)
+        l->logouts = json_object_new_object();
+        if (!l->attempts || !l->logouts)
                 return -ENOMEM;
         TRY(crypto_make_hex(l->local_key.secret, sizeof(l->local_key.secret)));
         program = xasprintf("%.*sstoraged-login", slash ? (int) (slash + 1 - worker_path) : 0, worker_path);
@@ -131,6 +132,7 @@ void login_close(Core *c)
         session_table_deinit(&c->login->unstored);
         (void) verifiers_free(c->login->verifiers);
         json_putp(&c->login->attempts);
+        json_putp(&c->login->logouts);
         free(TAKE(c->login));
 }
 

@@ -17,6 +17,7 @@ typedef struct Login {
         SigningKey local_key;
         json_object *attempts; /* by user: what this node knows about their second factors (tfa.c) */
         Records unstored;      /* the changes of sessions that are not stored yet (sessions.c) */
+        json_object *logouts;  /* the tickets that were logged out on this node (logouts.c) */
 } Login;
 
 bool login_can_write(const Core *c);
@@ -50,3 +51,8 @@ int login_check_session(Core *c, const char *user, int64_t issued, struct storag
 void login_on_shadow(Core *c, const void *before, const void *shadow);
 /* Ends the user's sessions. A change of a password in shadow.cfg does that by itself. */
 void job_login_end_sessions(Job *j, const char *user);
+
+/* --- logouts.c */
+bool login_is_logged_out(Core *c, const char *user, int64_t issued);
+/* Like login_check_session(), for a login ticket. It is also refused after a logout. */
+int login_check_ticket(Core *c, const char *user, int64_t issued, struct storaged_error *err);

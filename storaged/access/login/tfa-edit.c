@@ -107,6 +107,8 @@ typedef struct Addition {
 static int add_totp(json_object *factors, const void *data, struct storaged_error *err)
 {
         const Addition *a = data;
+        AUTO_JSON *used = json_object_new_object();
+        const int64_t now = time(NULL);
         char id[CRYPTO_UUID_SIZE];
         Totp totp;
 
@@ -116,7 +118,7 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
                         MSG(INVALID_URI_USE_OTPAUTH_TOTP_LABEL,
                             "invalid URI: use otpauth://totp/LABEL?secret=BASE32, with the secret in upper case and "
                             "without padding; digits, period, algorithm and issuer may follow"));
-        if (totp_check(&totp, a->change->code ?: "", time(NULL)) < 0)
+        if (totp_check(&totp, a->change->code ?: "", now) < 0)
                 return error_set_param(
                         err, -EINVAL, "value",
                         MSG(NOT_CURRENT_CODE_KEY, "this is not the current code of the key: check it, and the clocks"));
@@ -125,7 +127,9 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
                                  MSG(USER_HAS_SECOND_FACTORS, "the user has %d second factors: remove one first"),
                                  FACTORS_MAX);
         TRY(crypto_make_uuid(id));
-        TRY(factors_add_totp(factors, id, a->change->uri, a->change->description, time(NULL)));
+        TRY(factors_add_totp(factors, id, a->change->uri, a->change->description, now));
+        /* The code has been shown now, so it must not work for a login. It may already be used up. */
+        (void) factors_use_totp(factors, used, a->change->code, now);
         return json_add_string(a->answer, "id", id);
 }
 
@@ -184,7 +188,9 @@ static int remove_factors(json_object *factors, const void *id, struct storaged_
 {
         if (id && !factors_remove(factors, id))
                 return fail_missing(id, err);
-        if (id && count_factors(factors) > 0)
+        /* Recovery keys only stand in for an authenticator, so they go with the last one. */
+        const bool has_recovery = json_get(factors, "recovery");
+        if (id && count_factors(factors) > (has_recovery ? 1 : 0))
                 return 0;
         json_object_object_foreach (factors, key, value) {
                 (void) value;

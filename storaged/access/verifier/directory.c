@@ -104,8 +104,7 @@ static int shake_hands(const Directory *d, int timeout_s)
 
 static int connect_to(Directory *d, const char *server, int timeout_s, struct storaged_error *err)
 {
-        const char *default_mode = domain_get_flag(d->config, "secure", false) ? "ldaps" : "ldap";
-        const char *mode = json_get_string(d->config, "mode") ?: default_mode;
+        const char *mode = domain_get_mode(d->config);
         bool is_ldaps = str_eq(mode, "ldaps"), is_plain = str_eq(mode, "ldap");
         const struct timeval timeout = { .tv_sec = timeout_s };
         const char *default_port = is_ldaps ? "636" : "389";

@@ -238,6 +238,10 @@ Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
                 connection_take_transport(
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
+                if (set->proxy_limits && !proxy_limits_admit(set->proxy_limits, fd, l->address)) {
+                        connection_drop(l);
+                        return TAKE(l);
+                }
                 l->is_proxy = networks_have(set->proxies, l->address);
                 if (!l->is_proxy)
                         limit_anonymous(set, &l->origin, set->limits->anonymous_per_address);

@@ -6,6 +6,7 @@
 
 #include "api/http/exchange.h"
 #include "api/http/peer.h"
+#include "api/http/pveproxy.h"
 #include "api/http/throttle.h"
 #include "core/nodes/links.h"
 
@@ -20,6 +21,7 @@ typedef struct ConnectionSet {
         Core *core;
         const ConnectionLimits *limits; /* NULL for the Unix socket, which has no TLS and no anonymous callers */
         const StrList *proxies;         /* trusted proxies, which are exempt from the limits for each client address */
+        ProxyLimits *proxy_limits;      /* the addresses that may connect; NULL admits all */
         void (*wake)(void *userdata);   /* asks the server to run libmicrohttpd */
         void *userdata;
         LIST_HEAD(, Connection) links; /* the newest first */

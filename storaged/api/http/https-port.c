@@ -95,7 +95,8 @@ static void announce(const Listener *l)
                 log_warning("can't write %s", l->path);
 }
 
-int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, struct storaged_error *err)
+int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, ProxyLimits *limits,
+                      struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         unsigned port = o->port;
@@ -107,9 +108,11 @@ int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o
                 log_info("with --root there is no web interface, unless you give --https-listen");
         if (o->mode == HTTPS_PORT_OFF || (o->mode == HTTPS_PORT_DEFAULT && paths->root[0]))
                 return 0;
-        if (o->mode == HTTPS_PORT_DEFAULT)
+        if (o->mode == HTTPS_PORT_DEFAULT) {
                 port = access(PVEPROXY, F_OK) == 0 ? PORT_BESIDE_PVEPROXY : DEFAULT_PORT;
-        r = open_port(l, o->address, port, err);
+                proxy_limits_refresh(limits);
+        }
+        r = open_port(l, limits->listen_ip ?: o->address, port, err);
         if (r < 0 && o->mode == HTTPS_PORT_DEFAULT) {
                 log_warning("%s; running without HTTPS. Choose another port with --https-listen", err->text);
                 return 0;

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 
 #include "api/http/listen.h"
+#include "api/http/pveproxy.h"
 #include "base/str.h"
 
 typedef struct HttpsPortOptions {
@@ -20,6 +21,7 @@ int https_port_parse(HttpsPortOptions *o, const char *text);
 int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err);
 /*
  * Opens the HTTPS listener, and writes "ADDRESS PORT" to <run>/https. Leaves `l` closed if the port is disabled, or if
- * the default port can't be used.
+ * the default port can't be used. Only the default port reads `limits`, and obeys them.
  */
-int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, struct storaged_error *err);
+int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o, ProxyLimits *limits,
+                      struct storaged_error *err);

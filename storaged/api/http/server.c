@@ -77,7 +77,9 @@ struct ApiServer {
         ApiServer *node_port, *https_port; /* of the server on the socket; NULL: none */
         const char *web_dir;               /* of the HTTPS port */
         StrList proxies;                   /* that the HTTPS port trusts */
-        char *address;                     /* of the node port */
+        ProxyLimits proxy_limits;
+        bool obeys_pveproxy;
+        char *address; /* of the node port */
         unsigned port;
         uint64_t told_usec; /* when a foreign address was last logged */
         bool is_woken;      /* the library has to run again */
@@ -306,6 +308,7 @@ static int server_start(ApiServer *s, const LinkCerts *certs)
         s->set = (ConnectionSet) { .core = s->core,
                                    .limits = is_tls ? &s->limits : NULL,
                                    .proxies = &s->proxies,
+                                   .proxy_limits = s->obeys_pveproxy ? &s->proxy_limits : NULL,
                                    .wake = server_arm_now,
                                    .userdata = s };
         s->daemon = MHD_start_daemon(is_tls ? flags | MHD_USE_TLS : flags, 0, certs ? on_address : NULL, s, on_request,
@@ -400,9 +403,10 @@ int api_server_open_https_port(ApiServer *server, const HttpsPortOptions *option
         *s = (ApiServer) {
                 .core = core, .kind = &https_port_kind, .listener = LISTENER_INIT, .web_dir = options->web_dir
         };
+        s->obeys_pveproxy = options->mode == HTTPS_PORT_DEFAULT;
         r = https_port_get_proxies(options, &s->proxies, err);
         if (r >= 0)
-                r = https_port_listen(&s->listener, &core->paths, options, err);
+                r = https_port_listen(&s->listener, &core->paths, options, &s->proxy_limits, err);
         if (r < 0 || s->listener.fd < 0)
                 return r;
         r = https_cert_new(&core->https_cert, core, options->address, certificates_set_https);
@@ -492,6 +496,7 @@ ApiServer *api_server_free(ApiServer *s)
         }
         listener_close(&s->listener);
         strlist_deinit(&s->proxies);
+        proxy_limits_deinit(&s->proxy_limits);
         free(s->address);
         free(s);
         return NULL;

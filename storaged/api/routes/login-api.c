@@ -7,6 +7,7 @@
 #include "access/names.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "base/try.h"
 
 #define REFUSAL_USEC (3 * USEC_PER_SEC) /* how long a refused login is delayed; clients time out after 5 s */
@@ -134,6 +135,34 @@ static void post_ticket(Request *r)
         login_api_run(r, "login", run_login);
 }
 
+#define LOGOUT_TICKETS_MAX 64
+
+static int run_logout(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        const LoginHeaders headers = { .cookie = request_header(r, "Cookie"),
+                                       .authorization = request_header(r, "Authorization") };
+        AUTO(strlist_deinit) StrList earlier = STRLIST_INIT;
+        int64_t issued[1 + LOGOUT_TICKETS_MAX];
+
+        (void) ret;
+        if (!r->is_https || login_get_ticket_time(r->core, &headers, &issued[0]) < 0)
+                return error_set(err, -EINVAL,
+                                 MSG(LOGOUT_NEEDS_TICKET, "a logout needs the login ticket that is to end"));
+        TRY(strlist_split(&earlier, request_get(r, "earlier") ?: "", ", "));
+        for (size_t i = 0; i < earlier.n; i++)
+                if (i >= LOGOUT_TICKETS_MAX || parse_i64(earlier.items[i], &issued[1 + i]) < 0)
+                        return error_set_param(err, -EINVAL, "earlier",
+                                               MSG(GIVE_ISSUE_TIMES, "give up to %d times, in seconds since 1970"),
+                                               LOGOUT_TICKETS_MAX);
+        return job_login_log_out(j, r->user, issued, 1 + earlier.n);
+}
+
+static void delete_ticket(Request *r)
+{
+        login_api_run(r, "logout", run_logout);
+}
+
 static int may_set_password(const Request *r, struct storaged_error *err)
 {
         const char *userid = request_get(r, "userid"),
@@ -185,6 +214,13 @@ static const ParamSpec ticket_params[] = {
         { 0 },
 };
 
+static const ParamSpec logout_params[] = {
+        { .name = "earlier",
+          .flags = PARAM_EMPTY,
+          .description = "The issue times of the session's earlier tickets, which end too; separated by commas." },
+        { 0 },
+};
+
 static const ParamSpec password_params[] = {
         { .name = "userid", .flags = PARAM_REQUIRED, .max_length = 256, .description = "User: NAME@REALM." },
         { .name = "password", .flags = PARAM_REQUIRED, .description = "The new password: 8 to 64 characters." },
@@ -197,6 +233,8 @@ const Route login_routes[] = {
           .description = "Does nothing; clients use it to test the connection.", .handler = get_ticket },
         { "POST", "/access/ticket", ticket_params, ROUTE_NO_TOKEN, .permission = PERMIT_PUBLIC,
           .description = "Logs in, or renews a ticket.", .handler = post_ticket },
+        { "DELETE", "/access/ticket", logout_params, ROUTE_NO_TOKEN, .permission = PERMIT_USER,
+          .description = "Logs out: the ticket of this request ends on all nodes.", .handler = delete_ticket },
         { "PUT", "/access/password", password_params, ROUTE_NO_TOKEN,
           .permission =
                   PERMIT_IF(may_set_password,

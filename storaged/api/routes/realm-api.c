@@ -46,7 +46,7 @@ static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
                 { .name = "mode",                                                                                      \
                   .type = PARAM_ENUM,                                                                                  \
                   .values = modes,                                                                                     \
-                  .description = "Protocol; default ldap, which is not encrypted." },                                  \
+                  .description = "Protocol. A new realm gets ldaps, or ldap+starttls with port 389." },                \
                 { .name = "password", .flags = PARAM_EMPTY, .description = "The password of bind_dn." },               \
                 { .name = "port",                                                                                      \
                   .type = PARAM_INTEGER,                                                                               \
@@ -71,7 +71,7 @@ static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
                 { .name = "user_classes", .flags = PARAM_EMPTY, .description = "Object classes of users." },           \
                 { .name = "verify",                                                                                    \
                   .type = PARAM_BOOLEAN,                                                                               \
-                  .description = "Verify the server's certificate; default 0." }
+                  .description = "Verify the server's certificate. A new realm gets 1." }
 
 static const ParamSpec options[] = { OPTIONS, { 0 } };
 
@@ -180,6 +180,8 @@ static int run_change(Job *j, Request *r, json_object **ret, struct storaged_err
         TRY(collect_deleted(r, &change, err));
         json_object_object_del(given, "password");
         json_object_object_del(given, "check-connection");
+        if (str_eq(change.type, "ldap") || str_eq(change.type, "ad"))
+                domain_add_safe_defaults(given);
         TRY(job_realm_change(j, &change, err));
         log_info("%s %s realm '%s'", r->user, change.type ? "added" : "changed", change.name);
         return 0;

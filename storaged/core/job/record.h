@@ -31,8 +31,9 @@ enum record_restore {
         RESTORE_NEVER, /* never restored: an old record could start or block an operation, or restore revoked access */
         RESTORE_MISSING,      /* restored only if the file is missing, because an older version must not replace it */
         RESTORE_WITH_STORAGE, /* like RESTORE_MISSING, but only together with the storage that it is named after */
-        RESTORE_NAMED,        /* restored only if the user asks for this file by name */
-        RESTORE_ALWAYS,       /* always restored, because the file is configuration */
+        RESTORE_MISSING_OR_NAMED, /* restored if it is missing; replaced only if the user asks for it by name */
+        RESTORE_NAMED,            /* restored only if the user asks for this file by name */
+        RESTORE_ALWAYS,           /* always restored, because the file is configuration */
 };
 
 enum {

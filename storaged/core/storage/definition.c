@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
@@ -29,6 +30,7 @@
 #include "core/storage/declared-local.h"
 #include "core/storage/discard.h"
 #include "core/storage/group.h"
+#include "core/storage/own-mount.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/revision.h"
@@ -36,6 +38,7 @@
 #include "core/storage/status.h"
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/new-space.h"
 #include "wire/on-remove.h"
@@ -55,6 +58,7 @@ typedef struct Edit {
         VEC(char *) former;   /* the files that the new secrets replaced; NULL: there was none */
         StrList remove;
         bool has_remove, is_forced;
+        bool is_unproved;       /* it is shared by its kind of file system, which other nodes don't have yet */
         StrList late;           /* properties that take effect at the next mount */
         Fence fence;            /* for changing the secrets */
         char *text;             /* the new storage.cfg */
@@ -210,13 +214,38 @@ static bool edit_touches(const Edit *e, const char *key)
 }
 
 /* Replaces e->after. */
-static int make_shared(Edit *e, struct storaged_error *err)
+static int add_property(Edit *e, const char *key, const char *value, struct storaged_error *err)
 {
-        if (pairs_add(&e->pairs, "shared", "1") < 0)
+        if (pairs_add(&e->pairs, key, value) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': " MSG(OUT_OF_MEMORY, "out of memory"), e->id);
         free(TAKE(e->text));
         e->after = config_free(e->after);
         return make_text(e, err);
+}
+
+static int make_shared(Edit *e, struct storaged_error *err)
+{
+        return add_property(e, "shared", "1", err);
+}
+
+/* Gives a new storage on a mount of its own the properties that the user has left out. Replaces e->after. */
+static int settle_own_mount(Job *j, Edit *e, struct storaged_error *err)
+{
+        const DefinitionChange change = {
+                .id = e->id, .type = e->type, .pairs = e->pairs.items, .n_pairs = e->pairs.n
+        };
+        const StorageConfig *s = config_find(e->after, e->id);
+        OwnMount mount;
+
+        if (!s || (edit_touches(e, "is_mountpoint") && edit_touches(e, "shared")))
+                return 0;
+        TRY(job_own_mount_find(j, s, &change, &mount, err));
+        if (mount.point[0] && !edit_touches(e, "is_mountpoint"))
+                TRY(add_property(e, "is_mountpoint", mount.point, err));
+        if (!mount.is_shared || edit_touches(e, "shared"))
+                return 0;
+        e->is_unproved = !mount.is_proved;
+        return make_shared(e, err);
 }
 
 /* Whether the change gives a local storage to several nodes, and nobody has declared it local. */
@@ -406,8 +435,8 @@ static int prove(Job *j, Edit *e, const StorageConfig *s, struct storaged_error 
 
         if (e->is_partly_reached) /* a warning is enough: the other nodes have compared the LUNs already */
                 return 0;
-        if (s->is_disabled || e->is_forced || (e->kind == EDIT_UPDATE && !edit_may_lead_elsewhere(e)) ||
-            !preflight_is_needed(e->core, s))
+        if (s->is_disabled || e->is_forced || e->is_unproved ||
+            (e->kind == EDIT_UPDATE && !edit_may_lead_elsewhere(e)) || !preflight_is_needed(e->core, s))
                 return 0;
         if (job_preflight(j, s, true, NULL, &e->proof, &why) >= 0)
                 return 0;
@@ -518,6 +547,8 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
 {
         int r = draft(j, e, err);
 
+        if (r >= 0 && e->kind == EDIT_ADD)
+                r = settle_own_mount(j, e, err);
         if (r >= 0 && e->kind != EDIT_REMOVE)
                 r = settle_sharing(j, e, err);
         if (r >= 0)
@@ -782,6 +813,20 @@ static void tell_why_shared(Edit *e)
                 (void) strlist_adds(&e->defining.warnings, text);
 }
 
+/* Only advises Proxmox VE, and prepares nothing. */
+static int announce_own_mount(Job *j, Edit *e, json_object **ret, struct storaged_error *err)
+{
+        const StorageConfig *s;
+
+        TRY(settle_own_mount(j, e, err));
+        s = config_find(e->after, e->id);
+        if (storage_config_get(s, "is_mountpoint"))
+                *ret = JSON_OBJECT(J_STRING("storage", e->id), J_STRING("type", e->type),
+                                   J_BOOL01("shared", s->is_shared),
+                                   J_STRING("is_mountpoint", storage_config_get(s, "is_mountpoint")));
+        return 0;
+}
+
 static int announce_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Edit *e = data;
@@ -796,6 +841,8 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
         if (r < 0)
                 return r;
         s = config_find(e->after, e->id);
+        if (!sharing_can_be_asked(s))
+                return announce_own_mount(j, e, ret, err);
         r = job_ask_sharing(j, s, &e->sharing, err);
         if (r < 0 || !(e->sharing.is_meant || storage_is_thin(s)))
                 return r;

@@ -29,6 +29,7 @@ void definition_remove(Core *c, const char *id, reply_fn fn, void *userdata);
 void definition_remove_checked(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 /*
  * Proxmox VE has locked storage.cfg, and is about to add this storage. If it has locks or is thin, all that
- * definition_add() does around writing the file is done, and the reply also has "shared". Otherwise the reply is NULL.
+ * definition_add() does around writing the file is done, and the reply also has "shared". For a directory on a mount of
+ * its own, the reply has "shared" and "is_mountpoint". Otherwise it is NULL.
  */
 void definition_announce(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);

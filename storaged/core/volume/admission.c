@@ -379,11 +379,12 @@ static int refuse_copy(const VolumeJob *v, struct storaged_error *err)
 {
         if (v->writer.code < 0)
                 return error_set(err, v->writer.code, "%s", v->writer.text);
-        return error_set(err, -EBUSY,
-                         MSG(SOURCE_MAY_BE_WRITTEN,
-                             "volume '%s' can't be copied, because another node may write to it: run the command on "
-                             "the node that has it active, with quorum, or take a snapshot and name it with --snapshot"),
-                         v->volid);
+        return error_set(
+                err, -EBUSY,
+                MSG(SOURCE_MAY_BE_WRITTEN,
+                    "volume '%s' can't be copied, because another node may write to it: run the command on "
+                    "the node that has it active, with quorum, or take a snapshot and name it with --snapshot"),
+                v->volid);
 }
 
 /* Refuses the old volume of a move without its lock: it is a template or an image, or the lock can't be had. */

@@ -49,20 +49,20 @@ enum volume_op {
 
 typedef struct VolumeCall {
         enum volume_op op;
-        const char *storage; /* id */
-        const char *volname; /* or NULL where the operation has none */
-        json_object *args;   /* borrowed; may be NULL */
-        const char *user;    /* NULL: root@pam */
-        bool is_part;        /* of a larger task: it gets no task of its own */
+        const char *storage;      /* id */
+        const char *volname;      /* or NULL where the operation has none */
+        json_object *args;        /* borrowed; may be NULL */
+        const char *user;         /* NULL: root@pam */
+        bool is_part;             /* of a larger task: it gets no task of its own */
         bool has_stopped_writers; /* VOLUME_EXPORT: the caller has seen to it that no guest writes */
-        bool is_move;        /* by a move, so marks do not apply */
-        bool has_op_lock;    /* by the caller of volume_lock_snapshots() */
-        bool is_repeated;    /* after a crash */
-        bool is_patient;     /* a question waits through a stall, as starts and changes always do */
-        bool is_sync;        /* with a task: the reply is the result, not the UPID */
-        int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
-        json_object **upid;  /* or NULL; gets a new reference before volume_call() returns, if a task was started */
-        VolumeJob **handle;  /* or NULL; points to the operation for as long as that has not answered */
+        bool is_move;             /* by a move, so marks do not apply */
+        bool has_op_lock;         /* by the caller of volume_lock_snapshots() */
+        bool is_repeated;         /* after a crash */
+        bool is_patient;          /* a question waits through a stall, as starts and changes always do */
+        bool is_sync;             /* with a task: the reply is the result, not the UPID */
+        int *stream_fd;           /* for the worker, or NULL; set to -EBADF if it was taken */
+        json_object **upid; /* or NULL; gets a new reference before volume_call() returns, if a task was started */
+        VolumeJob **handle; /* or NULL; points to the operation for as long as that has not answered */
         struct ClusterLock **lock; /* or NULL: from job_lock_volume(); the call takes and releases it */
 } VolumeCall;
 

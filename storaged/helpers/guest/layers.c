@@ -424,16 +424,13 @@ static uint64_t measure(const char *path, const char *format, uint64_t length, c
         return info.bytes ?: length;
 }
 
-/*
- * Whether `guest export` has written the file. The exported definition then has the file's name in double quotes, which
- * libvirt never uses.
- */
-static bool is_exported(const char *path)
+/* The exported definition has the file's name in double quotes, which libvirt never uses. */
+bool layers_is_exported(const char *path)
 {
         const char *name = strrchr(path, '/');
         AUTO(freep) char *definition = NULL, *xml = NULL, *mention = NULL;
 
-        if (str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
+        if (!name || str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
             str_printf(&mention, "%s\"", name) < 0 || get_mtime_ns(definition) == 0)
                 return false;
         return fs_read_file(definition, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && strstr(xml, mention);
@@ -449,7 +446,7 @@ static bool may_be_copy(const Search *s, const char *path, const struct statx *s
         if (st->stx_mask & STATX_BTIME && get_birth_s(st) > s->lost_s)
                 return false;
         return (measure(path, NULL, st->stx_size, &base) == s->bytes || st->stx_size == s->bytes) &&
-               (!base || str_eq(base, s->base)) && !is_exported(path);
+               (!base || str_eq(base, s->base)) && !layers_is_exported(path);
 }
 
 static int examine(const Search *s, const char *path, const struct statx *st)

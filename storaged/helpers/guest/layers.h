@@ -34,6 +34,8 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);
 /* Returns false, too, if the file or device can't be read. */
 bool layers_has_qcow2_magic(const char *path);
+/* Whether `guest export` has written the file. */
+bool layers_is_exported(const char *path);
 bool layers_is_denied(const char *path, uid_t uid, gid_t gid, bool writes);
 /* Returns -EPERM if the owner of the file `model` is not allowed to open the image. */
 int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err);

@@ -18,6 +18,7 @@
 #define SECRET { .restore = RESTORE_MISSING, .is_saved = true, .is_of_storage = true }
 #define GUEST { .restore = RESTORE_MISSING, .is_saved = true, .is_guest = true }
 #define KEY { .restore = RESTORE_MISSING, .is_saved = true }
+#define IF_MISSING_OR_NAMED(why) { .restore = RESTORE_MISSING_OR_NAMED, .is_saved = true, .reason = (why) }
 
 /*
  * The backup and restore rules by file name. A row's patterns are separated by spaces, and the first matching row
@@ -41,6 +42,10 @@ static const struct {
             .reason = "the members of the cluster change only with pvecm" } },
         { "ha/*",
           { .restore = RESTORE_NAMED, .is_saved = true, .reason = "it would start guests: name it with --only" } },
+        { "user.cfg domains.cfg priv/shadow.cfg priv/token.cfg priv/tfa.cfg priv/realm/* priv/ldap/*",
+          IF_MISSING_OR_NAMED("it would bring back old users, passwords and tokens: name it with --only") },
+        { "jobs.cfg vzdump.cron",
+          IF_MISSING_OR_NAMED("old jobs would prune backups by their old rules: name it with --only") },
         { "authkey.pub pve-root-ca.pem pve-www.key priv/authkey.key priv/pve-root-ca.* priv/authorized_keys "
           "priv/known_hosts priv/*.keyring ceph.conf nodes/*/*.pem nodes/*/*.key nodes/*/ssh_known_hosts",
           KEY },
@@ -235,6 +240,10 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
                 return facts->is_same ? RESTORE_SAME : RESTORE_ADD;
         if (rule->restore == RESTORE_ALWAYS || rule->restore == RESTORE_NAMED)
                 return RESTORE_REPLACE;
+        if (rule->restore == RESTORE_MISSING_OR_NAMED) {
+                *ret_reason = facts->is_named ? NULL : rule->reason;
+                return facts->is_named ? RESTORE_REPLACE : RESTORE_KEEP;
+        }
         *ret_reason =
                 rule->is_guest ? "the guest's disks may have changed since" : "an older version would be wrong now";
         return RESTORE_KEEP;

@@ -24,9 +24,9 @@ static const struct {
         const char *state; /* QEMU's state from which the guest is resumed */
         unsigned wait_s;   /* how long to wait for the guest's pause lock */
 } reasons[] = {
-        [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
-        [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_TEMP_EXTENSION] = { "paused", 1 },
-        [PAUSE_MIGRATION] = { "paused", 60 },  [PAUSE_FREEZE] = { "paused", 1 },
+        [PAUSE_IO_ERROR] = { "io-error", 30 },  [PAUSE_MOVE] = { "paused", 600 },
+        [PAUSE_SNAPSHOT] = { "paused", 60 },    [PAUSE_TEMP_EXTENSION] = { "paused", 1 },
+        [PAUSE_MIGRATION] = { "paused", 60 },   [PAUSE_FREEZE] = { "paused", 1 },
         [PAUSE_UNSAFE_DISK] = { "paused", 60 },
 };
 

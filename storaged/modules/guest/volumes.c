@@ -5,6 +5,7 @@
  */
 #include "modules/guest/volumes.h"
 
+#include <fnmatch.h>
 #include <sys/param.h>
 
 #include "base/alloc.h"
@@ -203,10 +204,26 @@ bool guest_has_qcow2_name_as_raw(const DiskRef *drive)
                path_is_local(drive->path ?: "");
 }
 
-int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_error *err)
+static int probe(Job *j, const DiskRef *drive, const char *fact, struct storaged_error *err)
 {
         AUTO_JSON *args = JSON_OBJECT(J_STRING("path", drive->path)), *answer = NULL;
 
         TRY(job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err));
-        return json_get_bool(answer, "qcow2", false);
+        return json_get_bool(answer, fact, false);
+}
+
+int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_error *err)
+{
+        return probe(j, drive, "qcow2", err);
+}
+
+/* `guest export` names a disk's file TARGET-YYYYMMDD-HHMMSS.qcow2. Other disks need no look at their directory. */
+#define EXPORTED_NAME "*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-[0-9][0-9][0-9][0-9][0-9][0-9].qcow2"
+
+int job_guest_writes_to_export(Job *j, const DiskRef *drive, struct storaged_error *err)
+{
+        if (!disk_ref_is_drive(drive) || drive->is_cdrom || drive->is_readonly || !path_is_local(drive->path ?: "") ||
+            fnmatch(EXPORTED_NAME, drive->path, 0) != 0)
+                return 0;
+        return probe(j, drive, "exported", err);
 }

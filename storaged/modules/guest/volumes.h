@@ -28,6 +28,8 @@ int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 bool guest_has_qcow2_name_as_raw(const DiskRef *drive);
 /* Returns 1 if the drive's file or device begins with a qcow2 header, and 0 if it does not or can't be read. */
 int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_error *err);
+/* Returns 1 if the guest may write to the drive, and its file is part of a `guest export`; else 0. */
+int job_guest_writes_to_export(Job *j, const DiskRef *drive, struct storaged_error *err);
 
 typedef struct GuestVolumeState {
         bool is_held; /* this node holds the lease */

@@ -107,8 +107,8 @@ static int check_identities(Job *j, Restore *r, json_object *copied, struct stor
         TRY(job_freed_names_read(j, &freed, err));
         VEC_EACH (name, &r->volumes) {
                 const bool was_given_up = freed_names_get_time(freed, r->copy.vg, *name) > r->copy.time;
-                AUTO(freep) char *doubt =
-                        lun_copy_doubt_identity(json_get(copied, *name), json_get(original, *name), was_given_up);
+                AUTO(freep)
+                char *doubt = lun_copy_doubt_identity(json_get(copied, *name), json_get(original, *name), was_given_up);
 
                 if (doubt && r->spec->replace && !r->spec->force)
                         return error_set_param(err, -EINVAL, "replace",

@@ -99,9 +99,9 @@ class NamedByHand(HaWords, LabCase):
         self.must(3, NAME_BY_HAND, timeout=600)
         self.guests[DOMAIN] = None
         self.wait_writers(time.monotonic(), bool)
-        self.must(3, f"pvesm guest export {DOMAIN} {IMAGES}/export", timeout=300)
+        self.must(3, f"pvesm guest export {DOMAIN} {IMAGES}/export; mv {IMAGES}/export/domain.xml {IMAGES}", timeout=300)
         for disk in "vda", "vdb", "vdc":
-            xml = self.must(3, f"cat {IMAGES}/export/domain.xml").replace(f">{DOMAIN}<", ">restored<")
+            xml = self.must(3, f"cat {IMAGES}/domain.xml").replace(f">{DOMAIN}<", ">restored<")
             xml = re.sub(r"<uuid>.*?</uuid>|<boot .*?>|<console .*?</console>", "", xml, flags=re.S)
             xml = re.sub(r"<serial .*?</serial>", f"<serial type='file'><source path='/run/{disk}'/></serial>", xml, flags=re.S)
             Path(self.lab.share, "restored.xml").write_text(xml.replace(f'<target dev="{disk}"', f'<boot order="1"/><target dev="{disk}"'))

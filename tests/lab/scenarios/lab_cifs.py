@@ -88,7 +88,7 @@ class Alone(CifsCase):
     def replaced_directory(self):
         directory = self.samba.dir / "vm" / "site a"
         directory.mkdir()
-        self.sh(f"{self.ADD} --subdir '/site a'; pvesm alloc nas 100 '' 1M")
+        self.sh(f"{self.ADD} --subdir '/site a' --options soft; pvesm alloc nas 100 '' 1M")
         self.assertIn("SOFT_MOUNT", self.on(1, "pvesm doctor --output-format json")[1])
         holder = self.hold()
         directory.rename(directory.with_name("old"))
@@ -156,7 +156,7 @@ class Alone(CifsCase):
         cluster.restart_storaged(self.lab, 1)
 
     def outages_under_a_writer(self):
-        self.sh(f"{self.ADD} --options hard; pvesm alloc nas 100 '' 4M")
+        self.sh(f"{self.ADD}; pvesm alloc nas 100 '' 4M")
         self.assertNotIn("SOFT_MOUNT", self.on(1, "pvesm doctor --output-format json")[1])
         oracle = Oracle(self.lab, "smb", FILE, pause=50)
         writer, alive = oracle.write(1), self.time("pvesm status")

@@ -45,7 +45,7 @@ class Time(AccessTest):
 
     def test_a_sync_that_removes_everybody_is_linear(self):
         port = self.enterContext(RangedDirectory(1)).server_address[1]
-        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=port, domain="corp")
+        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=port, domain="corp", mode="ldap")
 
         def sync():
             self.d.done(self.d.post("/access/domains/corp/sync", scope="users", **{"remove-vanished": "acl;entry"}))

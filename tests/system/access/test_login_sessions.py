@@ -54,6 +54,22 @@ class Sessions(LoginTest):
         self.restart()
         self.assertEqual([self.status(t) for t in (ticket, new, other)], [401, 200, 200])
 
+    def test_a_logout_ends_the_tickets_of_one_session(self):
+        tickets = []
+        for shift in range(0, 30, 10):
+            self.set_clock(shift)
+            tickets.append(self.admitted())
+        earlier, other, last = (answer["ticket"] for answer in tickets)
+        headers = {"Cookie": f"PVEAuthCookie={last}", "CSRFPreventionToken": tickets[2]["CSRFPreventionToken"]}
+        self.refused(Https(self.d).request("DELETE", "/access/ticket", {"earlier": "soon"}, headers=headers), 400, "earlier")
+        reply = Https(self.d).request("DELETE", "/access/ticket", {"earlier": int(earlier.split(":")[2], 16)}, headers=headers)
+        self.assertEqual(reply.status, 200)
+        new = self.admitted()["ticket"]
+        self.denied("logged out", password=last)
+        for _ in range(2):
+            self.assertEqual([self.status(t) for t in (earlier, last, other, new)], [401, 401, 200, 200])
+            self.restart()
+
     def test_other_changes_keep_them(self):
         ticket = self.admitted()["ticket"]
         self.d.put("/access/users/ann@pve", comment="new", enable=1)

@@ -23,7 +23,8 @@ class Realms(LoginTest):
                      "--comment", "Büro: 100%", "--default")
         kept = FOREIGN.replace("\tdefault 1\n", "")
         self.assertEqual(read(self.d, "domains.cfg"),
-                         kept + "\nad: corp\n\tcomment B%C3%BCro%3A 100%25\n\tdefault 1\n\tdomain example.test\n\tport 3268\n\tserver1 ::1\n\n")
+                         kept + "\nad: corp\n\tcomment B%C3%BCro%3A 100%25\n\tdefault 1\n\tdomain example.test\n\tmode ldap+starttls\n"
+                                "\tport 3268\n\tserver1 ::1\n\tverify 1\n\n")
         self.assertEqual(read(self.d, "priv/realm/corp.pw"), "hush")
         self.assertIn({"realm": "corp", "type": "ad", "comment": "Büro: 100%", "default": 1}, self.d.get("/access/domains"))
         for path in ("/access/domains", "/access/domains/corp", "/access/domains/sso"):
@@ -37,6 +38,16 @@ class Realms(LoginTest):
         self.d.pvesm("realm", "delete", "corp")
         self.assertEqual(read(self.d, "domains.cfg"), kept + "\tverify 1\n\n")
         self.assertEqual(os.listdir(os.path.join(self.root, "etc/pve/priv/realm")), [])
+
+    def test_a_new_realm_is_protected_and_doctor_names_the_others(self):
+        write(self.d, "domains.cfg", FOREIGN)
+        for name, given, mode, verify in (("new", {}, "ldaps", 1), ("plain", {"mode": "ldap"}, "ldap", None), ("tls", {"port": 389}, "ldap+starttls", 1),
+                                          ("trusting", {"verify": 0}, "ldaps", 0), ("legacy", {"secure": 1}, None, 1)):
+            self.d.post("/access/domains", **{**OFFICE, "realm": name, **given})
+            realm = self.d.get("/access/domains/" + name)
+            self.assertEqual((realm.get("mode"), realm.get("verify")), (mode, verify), name)
+        unsafe = [row["message"].split("'")[1] for row in self.d.get("/cluster/doctor") if row["code"] == "REALM_UNSAFE"]
+        self.assertEqual(sorted(unsafe), ["old", "plain", "trusting"])
 
     def test_ignored_lines_are_logged(self):
         write(self.d, "domains.cfg", "pve: pve\n\n\ttfa type=oath\n")
@@ -62,7 +73,7 @@ class Realms(LoginTest):
 
     def test_sync_reads_a_large_group_in_ranges(self):
         server = self.enterContext(RangedDirectory(3100))
-        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=server.server_address[1], domain="corp")
+        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=server.server_address[1], domain="corp", mode="ldap")
         self.d.done(self.d.post("/access/domains/corp/sync", scope="both"))
         self.assertEqual(len(self.d.get("/access/groups/all-corp")["members"]), 3100)
         synced, server.skips = read(self.d, "user.cfg"), 1
@@ -121,7 +132,7 @@ class Ldap(LoginTest):
         self.addCleanup(self.slapd.wait)
         self.addCleanup(self.slapd.kill)
         wait_until(lambda: listens(self.port), "slapd listens")
-        options = {**OFFICE, "port": self.port, "bind_dn": f"cn=reader,{BASE}", "password": "hush", "check-connection": 1}
+        options = {**OFFICE, "mode": "ldap", "port": self.port, "bind_dn": f"cn=reader,{BASE}", "password": "hush", "check-connection": 1}
         self.d.pvesm("realm", "add", options.pop("realm"), *(f"--{key}={value}" for key, value in options.items()))
         write_users(self.d, "ann@office")
 
@@ -157,7 +168,7 @@ class Ldap(LoginTest):
     def test_active_directory_binds_as_user_at_domain(self):
         """slapd only takes DNs, so user and domain are chosen to make one."""
         self.serve(person("eve@corp", "eve"))
-        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=self.port, domain=f"corp,{BASE}")
+        self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=self.port, domain=f"corp,{BASE}", mode="ldap")
         write_users(self.d, "cn=eve@corp")
         self.admitted("cn=eve@corp")
         self.denied("refuses the password", "cn=eve@corp", "wrong")

@@ -65,6 +65,19 @@ class SecondFactor(LoginTest):
         self.start_daemon()
         self.denied("used before", otp=totp(now))
 
+    def test_the_code_that_added_an_authenticator_is_used_up(self):
+        now = self.now()
+        self.d.post("/access/tfa/ann@pve", type="totp", totp=URI, value=totp(now))
+        self.denied("used before", otp=totp(now))
+        self.admitted(otp=totp(now + 30))
+
+    def test_recovery_keys_go_with_the_last_authenticator(self):
+        self.give(totp=[entry(), entry(id="u")], recovery=RECOVERY)
+        self.d.delete("/access/tfa/ann@pve/t")
+        self.assertIn("recovery", self.stored())
+        self.d.delete("/access/tfa/ann@pve/u")
+        self.assertNotIn("NeedTFA", self.admitted())
+
     def test_algorithms_digits_and_window(self):
         for key, digits, algorithm in ((KEY, 8, "SHA256"), (KEY * 4, 7, "SHA512"), (KEY[:25] + "7", 6, "SHA1")):
             self.give(totp=[entry(f"otpauth://totp/a?secret={key}&digits={digits}&algorithm={algorithm}&period=60")])

@@ -55,6 +55,36 @@ class Listening(DaemonTest):
             self.start_as_system().get("/version")
         self.assertIn("running without HTTPS", self.d.log)
 
+    def test_the_default_port_obeys_the_limits_of_pveproxy(self):
+        file = pathlib.Path(self.root, "etc/default/pveproxy")
+        file.parent.mkdir(parents=True)
+
+        def admitted(port, to="127.0.0.1"):
+            def is_admitted(source):
+                context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+                context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+                try:
+                    with socket.create_connection((to, port), source_address=(source, 0)) as s, context.wrap_socket(s):
+                        return True
+                except OSError:
+                    return False
+            return [n for n in (1, 2, 3, 4) if is_admitted(f"127.0.0.{n}")]
+
+        self.start_as_system()
+        for text, expected in (('ALLOW_FROM="127.0.0.2-127.0.0.3,::/0"\nDENY_FROM=all\nPOLICY=allow', [2, 3]), ("DENY_FROM=127.0.0.2/31", [1, 4]),
+                               ("NET=127/8\nALLOW_FROM=$NET DENY_FROM=127.0.0.4 POLICY=deny", [1, 2, 3]), ("ALLOW_FROM=office", []),
+                               ("POLICY=maybe", []), ("LISTEN_IP=127.0.0.9", []), ("# nothing", [1, 2, 3, 4])):
+            file.write_text(text + "\n")
+            self.assertEqual(admitted(8006), expected, text)
+        self.assertIn("ALLOW_FROM has 'office'", self.d.log)
+        self.d.stop()
+        file.write_text("LISTEN_IP=127.0.0.9\nDENY_FROM=127.0.0.1\n")
+        self.assertEqual(Https(self.start_as_system()).host, "127.0.0.9")
+        self.assertEqual(admitted(8006, "127.0.0.9"), [2, 3, 4])
+        self.d.stop()
+        self.start_as_system("--https-listen", "8006")
+        self.assertEqual(admitted(8006), [1, 2, 3, 4])
+
 
 class Certificates(DaemonTest):
     daemon_args = HTTPS_ARGS

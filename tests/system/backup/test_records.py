@@ -105,6 +105,17 @@ class Restore(RecordTest):
         self.assertFalse(self.has("corosync.conf") or self.has("ha"))
         self.assertEqual(self.restore("--only", "ha"), {"ha/resources.cfg": "add"})
 
+    def test_access_files_and_jobs_are_replaced_only_by_name(self):
+        names = ["domains.cfg", "jobs.cfg", "priv/realm/office.pw", "priv/shadow.cfg", "priv/token.cfg", "user.cfg"]
+        for name in names:
+            self.put(name, "# old\n")
+        self.back_up()
+        for name in names:
+            self.put(name, "# new\n")
+        done = self.restore()
+        self.assertEqual([(done[name], self.text(name)) for name in names], [("keep", "# new\n")] * len(names))
+        self.assertEqual(self.restore("--only", "user.cfg,jobs.cfg"), {"user.cfg": "replace", "jobs.cfg": "replace"})
+
     def test_an_archive_of_tar_starts_no_drain(self):
         self.d.pvesm("activate", self.d.alloc("new", 300))
         upid = self.begin_drain()

@@ -41,6 +41,8 @@ class Export(WithLibvirt, DaemonTest):
         self.virsh("destroy", "web")
         self.d.pvesm("free", self.volid)
         self.virsh("define", self.backup + "/domain.xml")
+        self.assertIn("part of an export", self.virsh("start", "web", check=False).err)
+        self.d.pvesm("guest", "move", "web", "two")
         self.virsh("start", "web")
         self.guest.writes()
 
@@ -73,7 +75,8 @@ class Export(WithLibvirt, DaemonTest):
         self.d.pvesm("guest", "export", "web", self.backup)
         self.virsh("destroy", "web")
         os.unlink(seed)
-        self.virsh("create", self.backup + "/domain.xml", "--paused")
+        shutil.move(self.backup + "/domain.xml", self.tmp)  # what is left is no export
+        self.virsh("create", self.tmp + "/domain.xml", "--paused")
 
     def test_one_large_write_does_not_fill_the_scratch(self):
         self.virsh("destroy", "web")

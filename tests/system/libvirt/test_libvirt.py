@@ -826,11 +826,20 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "start", "web")
         self.virsh(n1, "destroy", "web")
         for n in self.nodes:
-            self.assertIn("booted since its memory was saved", self.virsh(n, "restore", memory, check=False).err)
+            self.assertIn("has run since its memory was saved", self.virsh(n, "restore", memory, check=False).err)
         self.virsh(n1, "start", "web")
         self.virsh(n1, "save", "web", memory)
         self.assertIn("does not match", self.virsh(self.n2, "restore", memory, "--xml", other, check=False).err)
         self.virsh(self.n2, "restore", memory)
+
+    def test_a_file_is_restored_only_once(self):
+        n1, memory = self.n1, f"{self.tmp}/memory"
+        for words in ("define", self.domain), ("start", "web"), ("save", "web", memory), ("restore", memory), ("destroy", "web"):
+            self.virsh(n1, *words)
+        for n in self.nodes:
+            self.assertIn("has run since its memory was saved", self.virsh(n, "restore", memory, check=False).err)
+        for words in ("start", "web"), ("save", "web", memory), ("restore", memory):
+            self.virsh(n1, *words)
 
     def test_leases_follow_what_the_guest_has_open(self):
         n1, first, path = self.n1, self.volid, self.n1.d.path(self.volid)

@@ -147,7 +147,7 @@ class Hook(DaemonTest):
         self.hook("n1", "started", "begin", "-")
         self.hook("n1", "release", "end", "-")
         self.assertEqual(self.held(), ([], []))
-        self.cli_refused(self.hook("n1", "restore", "begin", "-", check=False), text="booted since its memory was saved")
+        self.cli_refused(self.hook("n1", "restore", "begin", "-", check=False), text="has run since its memory was saved")
         self.hook("n1", "prepare", "begin", "-")
         self.hook("n1", "release", "end", "saved")
         self.assertEqual(self.restore().rc, 0)

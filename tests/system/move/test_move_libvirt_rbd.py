@@ -82,7 +82,7 @@ class Rbd(WithLibvirt, CephTest):
         pathlib.Path(self.root, "var/lib/libvirt/images").mkdir()
         self.d.pvesm("guest", "export", "web", self.tmp + "/backup")
         self.virsh("destroy", "web")
-        self.virsh("create", self.tmp + "/backup/domain.xml")
+        self.virsh("create", pathlib.Path(self.tmp, "backup/domain.xml").rename(self.tmp + "/exported.xml"))
         self.guest.writes()
 
     def test_changes_wait_for_a_client_that_has_died(self):

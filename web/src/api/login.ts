@@ -1,5 +1,5 @@
 import { request } from './client';
-import { beginSession, expireSession, storedTicket } from './session';
+import { beginSession, endSession, expireSession, issueTimes, storedTicket } from './session';
 import type { Ticket } from './types';
 
 /** The last ticket that this tab has received or tried. */
@@ -40,4 +40,13 @@ export function followOtherTabs() {
   if (!ticket) expireSession();
   else if (ticket !== knownTicket) void renewSession();
   knownTicket = ticket;
+}
+
+export async function logOut() {
+  try {
+    await request('DELETE', '/access/ticket', { earlier: issueTimes().join(',') });
+  } catch {
+    // The browser must forget the ticket even if the node does not answer.
+  }
+  endSession();
 }

@@ -11,6 +11,8 @@ interface Session {
 /** Cookies ignore ports: under the name PVEAuthCookie it would replace the login of Proxmox VE on this host. */
 const COOKIE = 'StoragedAuthCookie';
 const ATTRIBUTES = 'Path=/; Secure; SameSite=Strict';
+const ISSUED = 'ticket-times';
+const TICKETS_MAX = 64;
 
 export const session = createStore<Session | undefined>(undefined);
 export const useUser = () => useStore(session)?.user ?? '';
@@ -20,7 +22,19 @@ export function storedTicket(): string | undefined {
   return cookie && decodeURIComponent(cookie.slice(COOKIE.length + 1));
 }
 
+/** The issue times of this session's tickets, which stay valid after a renewal until a logout ends them. */
+export function issueTimes(): string[] {
+  return localStorage.getItem(ISSUED)?.split(',') ?? [];
+}
+
+function noteIssueTime(ticket: string) {
+  const time = String(parseInt(ticket.split(':')[2] ?? '', 16));
+  const earlier = storedTicket() ? issueTimes().filter((other) => other !== time) : [];
+  localStorage.setItem(ISSUED, [...earlier, time].slice(-TICKETS_MAX).join(','));
+}
+
 export function beginSession(user: string, ticket: string, csrf: string) {
+  noteIssueTime(ticket);
   document.cookie = `${COOKIE}=${encodeURIComponent(ticket)}; ${ATTRIBUTES}`;
   // Another user must not see what was loaded for the previous one.
   if ((session.get()?.user ?? user) !== user) location.reload();
@@ -32,7 +46,8 @@ export function expireSession() {
   if (current && !current.isExpired) session.set({ ...current, isExpired: true });
 }
 
-export function logOut() {
+export function endSession() {
+  localStorage.removeItem(ISSUED);
   document.cookie = `${COOKIE}=; Max-Age=0; ${ATTRIBUTES}`;
   location.assign('/login');
 }

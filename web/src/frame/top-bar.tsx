@@ -5,7 +5,7 @@ import { lazy, Suspense, useState } from 'react';
 import { Link } from 'wouter';
 import { navigate } from 'wouter/use-browser-location';
 import { useCluster, useUser } from '../api';
-import { logOut } from '../api/session';
+import { logOut } from '../api/login';
 import { language, LANGUAGE_NAMES, LANGUAGES } from '../i18n';
 import { Menu } from '../parts/actions';
 import { StateText } from '../parts/state';
@@ -78,7 +78,7 @@ function UserMenu() {
           ))}
           <DropdownItem onClick={() => setShowsKeys(true)}>{t('keys')}</DropdownItem>
           <DropdownItem to="/licenses.txt">{t('licences')}</DropdownItem>
-          <DropdownItem onClick={logOut}>{t('logOut')}</DropdownItem>
+          <DropdownItem onClick={() => void logOut()}>{t('logOut')}</DropdownItem>
         </DropdownList>
       </Menu>
       <Suspense>{showsKeys && <Keys onClose={() => setShowsKeys(false)} />}</Suspense>

@@ -97,6 +97,9 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
 
 int event_probe(json_object *args, json_object **ret)
 {
-        *ret = JSON_OBJECT(J_BOOL01("qcow2", layers_has_qcow2_magic(json_get_string(args, "path") ?: "")));
+        const char *path = json_get_string(args, "path") ?: "";
+
+        *ret = JSON_OBJECT(J_BOOL01("qcow2", layers_has_qcow2_magic(path)),
+                           J_BOOL01("exported", layers_is_exported(path)));
         return 0;
 }

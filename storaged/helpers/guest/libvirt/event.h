@@ -12,5 +12,5 @@
  * replaced by their volumes.
  */
 int event_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
-/* Returns {"qcow2"}: whether the file or device at args["path"] begins with a qcow2 header. */
+/* Returns {"qcow2", "exported"}: whether args["path"] begins with a qcow2 header, and is a disk of a guest's export. */
 int event_probe(json_object *args, json_object **ret);

@@ -265,9 +265,9 @@ static int empty_device(virDomain *domain, const xmlNode *disk, json_object *arg
                         domain, "blockdev-add",
                         JSON_OBJECT(J_STRING("driver", "null-co"), J_STRING("node-name", node), J_INT("size", 0)), NULL,
                         err));
-        return domain_run_qmp(domain, "qom-set",
-                              JSON_OBJECT(J_STRING("path", path), J_STRING("property", "drive"), J_STRING("value", node)),
-                              NULL, err);
+        return domain_run_qmp(
+                domain, "qom-set",
+                JSON_OBJECT(J_STRING("path", path), J_STRING("property", "drive"), J_STRING("value", node)), NULL, err);
 }
 
 static int cut_off(virDomain *domain, json_object *args, struct storaged_error *err)
@@ -347,8 +347,7 @@ static const struct {
         const char *name;
         int (*run)(virDomain *domain, json_object *args, struct storaged_error *err);
 } changes[] = {
-        { "attach", attach }, { "detach", detach }, { "cut-off", cut_off },
-        { "tidy", tidy },     { "forget", forget },
+        { "attach", attach }, { "detach", detach }, { "cut-off", cut_off }, { "tidy", tidy }, { "forget", forget },
 };
 
 int plug_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,

@@ -289,7 +289,7 @@ enum saved_verdict saved_judge_file(const Saved *s, const VolumeRecords *v, cons
 {
         if (!covers(s, v) || v->is_shared_disk)
                 return SAVED_VALID;
-        if (s->has_run && !s->is_restored)
-                return SAVED_BOOTED;
+        if (s->has_run)
+                return SAVED_HAS_RUN;
         return is_unchanged(s, v, node) ? SAVED_VALID : SAVED_RELEASED;
 }

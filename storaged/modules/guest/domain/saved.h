@@ -67,7 +67,7 @@ enum saved_verdict {
         SAVED_VALID,
         SAVED_ELSEWHERE, /* another node holds the volume's lease, so `virsh save` ran there */
         SAVED_STARTED,   /* the guest was started since its managed save */
-        SAVED_BOOTED,    /* the guest was booted since it was saved to a file */
+        SAVED_HAS_RUN,   /* the guest has run since it was saved to a file */
         SAVED_RELEASED,
 };
 

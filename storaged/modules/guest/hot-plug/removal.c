@@ -359,7 +359,7 @@ void removal_check_guest(Core *c, const char *name)
         *x = (Removal) { guest_module_state(c)->removals, c, xstrdup(name) };
         guest_module_state(c)->removals = x;
         if (record_load(&c->paths, &disk_removal_record_kind, name, &record, NULL) >= 0 && record)
-                (void) json_struct_read(fields, record, x, NULL); /* a damaged record counts as missing */
+                (void) json_struct_read(fields, record, x, NULL);         /* a damaged record counts as missing */
         (void) background_task_add(c, &removal_background_task, name, x); /* fails only while storaged is ending */
 }
 

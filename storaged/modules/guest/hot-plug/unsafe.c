@@ -76,8 +76,9 @@ static int read_lease(Job *j, const char *volid, Suspect *s, struct storaged_err
         (void) snprintf(s->volid, sizeof(s->volid), "%s", volid);
         (void) snprintf(s->holder, sizeof(s->holder), "%s", volume_get_holder(v) ?: "");
         s->facts.is_shared = v->is_shared_disk;
-        s->facts.is_in_transit = v->is_moving || (volume_is_migrating(v) && (str_eq(v->ticket.source, c->node) ||
-                                                                             str_eq(v->ticket.target, c->node)));
+        s->facts.is_in_transit =
+                v->is_moving ||
+                (volume_is_migrating(v) && (str_eq(v->ticket.source, c->node) || str_eq(v->ticket.target, c->node)));
         /* Without quorum, the lease that this node has read may have been released long ago. */
         s->facts.is_held_elsewhere =
                 !v->is_local && membership_is_quorate(c->members) && volume_get_place(v, c->node) == HELD_ELSEWHERE;
@@ -144,7 +145,8 @@ static int find_suspects(Job *j, const Guest *g, const UnsafeDisks *known, Suspe
         GUEST_EACH_DISK_REF (drive, g) {
                 Suspect s = { drive };
 
-                if (!disk_ref_is_drive(drive) || !disk_ref_is_unshared(drive) || !drive->path || is_listed(known, drive))
+                if (!disk_ref_is_drive(drive) || !disk_ref_is_unshared(drive) || !drive->path ||
+                    is_listed(known, drive))
                         continue;
                 TRY(examine(j, g, &s, err));
                 s.facts.is_hot_plugged = true; /* until QEMU is asked */
@@ -174,7 +176,8 @@ static int ask_guest(Job *j, const Guest *g, Suspects *all, struct storaged_erro
 
 static void add_disk(UnsafeDisks *list, const DiskRef *drive, const char *volid, const char *holder)
 {
-        VEC_APPEND(list, ((UnsafeDisk) { xstrdup(drive->slot), xstrdup(drive->path), xstrdup(volid), xstrdup(holder) }));
+        VEC_APPEND(list,
+                   ((UnsafeDisk) { xstrdup(drive->slot), xstrdup(drive->path), xstrdup(volid), xstrdup(holder) }));
 }
 
 int job_unsafe_disks_find(Job *j, const Guest *g, UnsafeDisks *list, struct storaged_error *err)

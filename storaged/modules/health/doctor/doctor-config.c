@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reports the lines in all configuration files that are ignored (base/ignored.h). */
+/* Reports the lines in all configuration files that are ignored (base/ignored.h), and unsafe realms. */
 #include <stdio.h>
 
+#include "access/login/domains.h"
+#include "access/login/realm.h"
 #include "base/ignored.h"
 #include "core/config/config.h"
 #include "core/config/foreign.h"
@@ -73,6 +75,32 @@ static void check_keys_of_managed(Doctor *d)
         }
 }
 
+/* Reports the directories that get passwords in clear text, or without a check of the server's certificate. */
+static void check_realms(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* a damaged file is reported with the ignored lines */
+        json_object *realms = d->skips_shared ? NULL : realm_get_all(d->core, &ignored);
+
+        if (!realms)
+                return;
+        json_object_object_foreach (realms, name, realm) {
+                if (!domain_is_directory(realm))
+                        continue;
+                if (str_eq(domain_get_mode(realm), "ldap"))
+                        doctor_row(d, "warning", "REALM_UNSAFE", name,
+                                   doctor_action(d,
+                                                 "pvesm realm set %s --mode ldap+starttls --verify --check-connection",
+                                                 name),
+                                   MSG(REALM_SENDS_CLEAR_TEXT, "realm '%s' sends passwords in clear text"), name);
+                else if (!domain_get_flag(realm, "verify", false))
+                        doctor_row(d, "warning", "REALM_UNSAFE", name,
+                                   doctor_action(d, "pvesm realm set %s --verify --check-connection", name),
+                                   MSG(REALM_TRUSTS_ANY_SERVER,
+                                       "realm '%s' sends passwords to a server whose certificate it does not check"),
+                                   name);
+        }
+}
+
 void check_config(Doctor *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -89,6 +117,7 @@ void check_config(Doctor *d)
                 (void) job_ha_store_load(d->job, &ha, &why);
         }
         check_keys_of_managed(d);
+        check_realms(d);
         oversize_each(add_oversize, d);
         ignored_each(add_file, d);
         if (d->core->is_config_old || d->core->is_config_unknown)

@@ -254,6 +254,12 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                                  d->unknown_pool);
         GUEST_EACH_DISK_REF (disk, &d->guest) {
                 TRY(check_thin_disk(j, disk, err));
+                if (TRY(job_guest_writes_to_export(j, disk, err)) > 0)
+                        return error_set(
+                                err, -EINVAL,
+                                "disk %s is part of an export, which the guest would change: define the guest, "
+                                "and copy its disks to a storage with `pvesm guest move`",
+                                disk->path);
                 if (TRY(has_outdated_layers(j, d, disk, err)) > 0)
                         return error_set(err, -EINVAL,
                                          "the <backingStore> of disk %s does not match its snapshots or template, so "

@@ -313,10 +313,8 @@ static int on_release(Job *j, Hook *h, struct storaged_error *err)
         if (str_eq(h->event.reason, "saved"))
                 TRY(on_stopped(j, h, err));
         TRY(try_all(j, h, release, err));
-        if (h->event.has_managed_save || !h->saved.has_run)
-                note_restore(h, false); /* if there was a restore, it has failed */
-        else if (h->saved.is_restored)
-                return record_remove(&h->core->paths, &saved_guest_record_kind, h->event.uuid, NULL, err);
+        /* A restore has either failed, or its guest has ended. In the second case, the saved memory is outdated now. */
+        note_restore(h, false);
         return 0;
 }
 

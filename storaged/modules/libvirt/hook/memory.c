@@ -27,9 +27,9 @@ static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict,
                                  "discard that save with `virsh managedsave-remove`. If that start failed and nothing "
                                  "wrote to the volume, remove %s",
                                  volid, note);
-        if (verdict == SAVED_BOOTED)
+        if (verdict == SAVED_HAS_RUN)
                 return error_set(err, -EBUSY,
-                                 "it was booted since its memory was saved, and may have changed volume '%s'. Boot it "
+                                 "it has run since its memory was saved, and may have changed volume '%s'. Boot it "
                                  "again. If you are sure that the volume matches this memory, remove %s",
                                  volid, note);
         return error_set(err, -EBUSY,
