@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
 
@@ -36,6 +37,20 @@ void engine_pair_reset(Engine *e)
         e->pair_role = fs_exists(promise_path(e, path)) == 0 ? PAIR_NONE : PAIR_WAITING;
 }
 
+/* Uses a clock that goes on while the machine is suspended. */
+static bool has_stood_still(Engine *e)
+{
+        return pair_clock_tick(&e->pair_clock, clock_usec(CLOCK_BOOTTIME));
+}
+
+int engine_pair_on_tick(sd_event_source *source, uint64_t usec, void *engine)
+{
+        (void) usec;
+        (void) has_stood_still(engine);
+        (void) sd_event_source_set_time_relative(source, PAIR_TICK_USEC);
+        return sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+}
+
 void engine_pair_on_members(Engine *e)
 {
         if (e->peers.n == 0) {
@@ -43,6 +58,8 @@ void engine_pair_on_members(Engine *e)
                 return;
         }
         e->pair_role = pair_next_role(e->pair_role, e->peers.n, !corosync_quorum_is_current(e->corosync));
+        if (e->pair_role == PAIR_SPLIT && has_stood_still(e))
+                e->pair_role = pair_role_when_behind(e->pair_role);
         /* In a larger cluster, the daemon that has left may continue with a third one. */
         if (e->pair_role == PAIR_SURVIVOR && cluster_count_voters(corosync_info(e->corosync)) > 2)
                 e->pair_role = PAIR_NONE;

@@ -66,6 +66,8 @@ struct Engine {
         enum phase phase;
         VEC(Peer) peers;
         PairRole pair_role;
+        PairClock pair_clock;
+        sd_event_source *pair_tick;
         Term term;
         uint16_t wire;
         uint64_t sequence;
@@ -158,6 +160,7 @@ bool engine_refuse_foreign_nodes(Engine *e);
 
 /* engine-pair.c */
 void engine_pair_reset(Engine *e);
+int engine_pair_on_tick(sd_event_source *source, uint64_t usec, void *engine);
 void engine_pair_on_members(Engine *e);
 void engine_pair_on_quorum(Engine *e);
 void engine_pair_report_wait(const Engine *e);

@@ -252,6 +252,9 @@ int engine_new(sd_event *event, const EngineOptions *options, const EngineEvents
                 r = sd_event_add_time_relative(event, &e->watch, CLOCK_MONOTONIC, 0, 100 * USEC_PER_MSEC,
                                                engine_on_watch, e);
         if (r == 0)
+                r = sd_event_add_time_relative(event, &e->pair_tick, CLOCK_MONOTONIC, 0, 100 * USEC_PER_MSEC,
+                                               engine_pair_on_tick, e);
+        if (r == 0)
                 r = sd_event_add_time_relative(event, &e->retry, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, engine_on_retry, e);
         if (r < 0)
                 return r;
@@ -281,6 +284,7 @@ Engine *engine_free(Engine *e)
         e->retry = sd_event_source_disable_unref(e->retry);
         e->verify = sd_event_source_disable_unref(e->verify);
         e->watch = sd_event_source_disable_unref(e->watch);
+        e->pair_tick = sd_event_source_disable_unref(e->pair_tick);
         e->db = db_free(e->db);
         change_list_fail(&e->sent, -EIO);
         change_list_fail(&e->applied, -EIO);

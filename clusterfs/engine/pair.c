@@ -17,6 +17,19 @@ PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed)
         return has_ring_changed ? PAIR_SPLIT : PAIR_SURVIVOR;
 }
 
+/* Corosync needs longer than this to drop a node, even with its shortest usual timeout of 1 s. */
+#define STANDSTILL_USEC UINT64_C(2500000)
+/* If the ring has not changed this long after a standstill, the partner has not dropped this node. */
+#define DOUBT_USEC UINT64_C(120000000)
+
+bool pair_clock_tick(PairClock *clock, uint64_t now_usec)
+{
+        if (clock->seen_usec > 0 && now_usec - clock->seen_usec > STANDSTILL_USEC)
+                clock->doubt_end_usec = now_usec + DOUBT_USEC;
+        clock->seen_usec = now_usec;
+        return now_usec < clock->doubt_end_usec;
+}
+
 PairRole pair_role_when_behind(PairRole role)
 {
         return role == PAIR_TOGETHER || role == PAIR_SPLIT ? PAIR_WAITING : role;

@@ -9,6 +9,7 @@
  */
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 typedef enum PairRole {
         PAIR_NONE,     /* neither daemon is bound by a promise to wait for the other */
@@ -23,6 +24,18 @@ typedef enum PairRole {
  * daemon.
  */
 PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed);
+/*
+ * Notices when the daemon stands still, as on a node that hangs. Corosync may drop such a node without telling it, and
+ * the quorum device votes for it again if its partner has failed meanwhile.
+ */
+typedef struct PairClock {
+        uint64_t seen_usec;      /* when the daemon has last run; 0 at first */
+        uint64_t doubt_end_usec; /* until when a split may be the result of a standstill */
+} PairClock;
+
+#define PAIR_TICK_USEC UINT64_C(500000)
+/* Call this every PAIR_TICK_USEC. Returns whether the daemon has recently stood still. */
+bool pair_clock_tick(PairClock *clock, uint64_t now_usec);
 /* Returns this daemon's next role after it has found that the partner may have a newer tree. */
 PairRole pair_role_when_behind(PairRole role);
 /*

@@ -137,6 +137,33 @@ static bool is_linear(const ExtentMap *map, const Node *lv)
         return true;
 }
 
+static uint64_t get_start(const ExtentMap *map, const Node *segment)
+{
+        return to_number(get_value(segment, "start_extent")) * map->extent;
+}
+
+static uint64_t get_length(const ExtentMap *map, const Node *segment)
+{
+        return to_number(get_value(segment, "extent_count")) * map->extent;
+}
+
+static bool overlaps(uint64_t a, uint64_t a_length, uint64_t b, uint64_t b_length)
+{
+        return a < b + b_length && b < a + a_length;
+}
+
+static bool is_moving(const ExtentMap *map, const Node *lv, const ExtentRange *range)
+{
+        for (const Node *segment = lv->child; segment; segment = segment->sib) {
+                const char *below = to_text(get_area(segment));
+
+                if (str_skip(below, "pvmove") && !is_pv(map, below) &&
+                    overlaps(get_start(map, segment), get_length(map, segment), range->start, range->length))
+                        return true;
+        }
+        return false;
+}
+
 enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, const ExtentRange *range)
 {
         const Node *lv = find_by_uuid(map->lvs, lv_uuid), *pv = find_by_uuid(map->pvs, range->pv_uuid);
@@ -145,6 +172,8 @@ enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, 
 
         if (!lv)
                 return EXTENTS_NO_VOLUME;
+        if (is_moving(map, lv, range))
+                return EXTENTS_MOVING;
         if (!is_linear(map, lv))
                 return EXTENTS_UNKNOWN;
         for (const Node *segment = lv->child; segment; segment = segment->sib) {
@@ -162,6 +191,78 @@ enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, 
                         return EXTENTS_ELSEWHERE;
         }
         return end > lv_end ? EXTENTS_BEYOND : EXTENTS_OWN;
+}
+
+/* Returns false unless the segment lies in one piece on a physical volume. */
+static bool read_segment(const ExtentMap *map, const Node *segment, ExtentRange *ret)
+{
+        const struct dm_config_value *area = get_area(segment);
+
+        for (const Node *pv = map->pvs; area && pv; pv = pv->sib)
+                if (str_eq(pv->key, to_text(area))) {
+                        *ret = (ExtentRange) { get_start(map, segment), get_length(map, segment),
+                                               to_text(get_value(pv, "id")),
+                                               to_number(get_value(pv, "pe_start")) +
+                                                       to_number(area->next) * map->extent };
+                        return true;
+                }
+        return false;
+}
+
+bool extent_map_find_sector(const ExtentMap *map, const char *lv_uuid, uint64_t start, ExtentRange *ret)
+{
+        const Node *lv = find_by_uuid(map->lvs, lv_uuid);
+        ExtentRange all;
+
+        for (const Node *segment = lv ? lv->child : NULL; segment; segment = segment->sib)
+                if (read_segment(map, segment, &all) && overlaps(all.start, all.length, start, 1)) {
+                        *ret = (ExtentRange) { start, all.start + all.length - start, all.pv_uuid,
+                                               all.offset + start - all.start };
+                        return true;
+                }
+        return false;
+}
+
+/* Whether a segment with several stripes names the physical volume. */
+static bool has_stripe_on(const Node *segment, const Node *pv)
+{
+        for (const struct dm_config_value *v = get_value(segment, "stripes"); v; v = v->next)
+                if (str_eq(to_text(v), pv->key))
+                        return true;
+        return false;
+}
+
+bool extent_map_is_used(const ExtentMap *map, const ExtentRange *range)
+{
+        const Node *pv = find_by_uuid(map->pvs, range->pv_uuid);
+        ExtentRange other;
+
+        for (const Node *lv = pv ? map->lvs : NULL; lv; lv = lv->sib)
+                for (const Node *segment = lv->child; segment; segment = segment->sib) {
+                        if (!has_stripe_on(segment, pv))
+                                continue;
+                        if (!read_segment(map, segment, &other) ||
+                            overlaps(other.offset, other.length, range->offset, range->length))
+                                return true;
+                }
+        return false;
+}
+
+bool extent_map_is_from_pvmove(const ExtentMap *map)
+{
+        const Node *top = map->tree->root;
+        const char *command;
+        size_t len;
+
+        while (top && !str_eq(top->key, "description"))
+                top = top->sib;
+        command = top ? str_skip(to_text(top->v), "Write from ") : NULL;
+        if (!command)
+                return false;
+        len = strcspn(command, " .");
+        if (len >= strlen("pvmove") && str_skip(command + len - strlen("pvmove"), "pvmove"))
+                return true;
+        return strstr(command, "lvpoll ") && strstr(command, "--polloperation pvmove");
 }
 
 bool extent_map_locate(const ExtentMap *map, const char *lv_uuid, ExtentRange *ret)

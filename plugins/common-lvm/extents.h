@@ -15,7 +15,8 @@ typedef struct ExtentRange {
 
 enum extent_verdict {
         EXTENTS_OWN,       /* the metadata gives the range to the volume, at the same place */
-        EXTENTS_UNKNOWN,   /* pvmove is moving the volume, or it is not linear */
+        EXTENTS_UNKNOWN,   /* the volume is not linear */
+        EXTENTS_MOVING,    /* pvmove is moving a part of the range */
         EXTENTS_BEYOND,    /* the range continues beyond the volume's end */
         EXTENTS_ELSEWHERE, /* the volume's data is in another place */
         EXTENTS_NO_VOLUME, /* the metadata has no such volume */
@@ -30,6 +31,12 @@ void extent_map_freep(ExtentMap **map);
 uint64_t extent_map_get_seqno(const ExtentMap *map);
 /* The UUIDs may lack their dashes, and `lv_uuid` may have a suffix, as in the UUID of a device. */
 enum extent_verdict extent_map_judge(const ExtentMap *map, const char *lv_uuid, const ExtentRange *range);
+/* Finds where the volume has the sector `start`, up to the end of that segment. ret->pv_uuid belongs to the map. */
+bool extent_map_find_sector(const ExtentMap *map, const char *lv_uuid, uint64_t start, ExtentRange *ret);
+/* Whether any volume has a part of the range, or may have it. The range's `start` is ignored. */
+bool extent_map_is_used(const ExtentMap *map, const ExtentRange *range);
+/* Whether pvmove has written this version of the metadata. Releases of LVM before 2.03.12 don't say so. */
+bool extent_map_is_from_pvmove(const ExtentMap *map);
 /* Finds where a volume lies. Returns false unless it is linear and in one piece. ret->pv_uuid belongs to the map. */
 bool extent_map_locate(const ExtentMap *map, const char *lv_uuid, ExtentRange *ret);
 /*

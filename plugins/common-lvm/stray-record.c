@@ -32,6 +32,12 @@ void stray_record_add_range(json_object *row, const ExtentRange *range)
                                       J_STRING("pv", range->pv_uuid), J_UINT("offset", range->offset)));
 }
 
+ExtentRange stray_record_get_range(json_object *element)
+{
+        return (ExtentRange) { json_get_uint(element, "start", 0), json_get_uint(element, "length", 0),
+                               json_get_string(element, "pv") ?: "", json_get_uint(element, "offset", 0) };
+}
+
 /* --- the file */
 
 /* Excludes the other workers of this node until the returned descriptor is closed. */
@@ -95,8 +101,7 @@ static bool is_repaired(const Lvm *l, const ExtentMap *map, json_object *row)
         if (!str_eq(json_get_string(row, "group"), l->state.uuid)) /* the group was created anew */
                 return true;
         JSON_EACH (one, json_get(row, "ranges")) {
-                const ExtentRange range = { json_get_uint(one, "start", 0), json_get_uint(one, "length", 0),
-                                            json_get_string(one, "pv") ?: "", json_get_uint(one, "offset", 0) };
+                const ExtentRange range = stray_record_get_range(one);
                 const enum extent_verdict verdict = extent_map_judge(map, json_get_string(row, "uuid"), &range);
 
                 if (verdict == EXTENTS_NO_VOLUME)
@@ -107,8 +112,33 @@ static bool is_repaired(const Lvm *l, const ExtentMap *map, json_object *row)
         return true;
 }
 
+static void add_move(const ExtentMap *map, json_object *row, json_object *moves)
+{
+        bool has_ended = true;
+
+        JSON_EACH (one, json_get(row, "ranges")) {
+                const ExtentRange range = stray_record_get_range(one);
+
+                has_ended &= extent_map_judge(map, json_get_string(row, "uuid"), &range) != EXTENTS_MOVING;
+        }
+        JSON_SET(moves, J_VALUE(json_get_string(row, "lv"),
+                                JSON_OBJECT(J_BOOL01("ended", has_ended),
+                                            J_BOOL01("read-only", json_get_bool(row, "read-only", false)))));
+}
+
+int stray_record_find(const Lvm *l, const char *name, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = load(l, &rows);
+
+        if (r < 0)
+                return fail(l, r, err);
+        *ret = json_object_get(json_find_row(rows, "lv", name));
+        return 0;
+}
+
 int stray_record_update(const Lvm *l, const ExtentMap *map, json_object *open, StrList *ret_closed,
-                        struct storaged_error *err)
+                        json_object *ret_moves, struct storaged_error *err)
 {
         AUTO(closep) int fd = lock(l);
         AUTO_JSON *old = NULL, *rows = json_array();
@@ -116,14 +146,20 @@ int stray_record_update(const Lvm *l, const ExtentMap *map, json_object *open, S
 
         if (r < 0)
                 return fail(l, r, err);
-        JSON_EACH (row, open)
+        JSON_EACH (row, open) {
+                if (json_get(json_find_row(old, "uuid", json_get_string(row, "uuid")), "pvmove"))
+                        JSON_SET(row, J_BOOL01("pvmove", true));
                 json_array_append(rows, json_object_get(row));
+        }
         JSON_EACH (row, old) {
                 if (json_find_row(open, "uuid", json_get_string(row, "uuid")) || is_repaired(l, map, row))
                         continue;
                 json_array_append(rows, json_object_get(row));
                 strlist_append(ret_closed, json_get_string(row, "lv"));
         }
+        JSON_EACH (row, rows)
+                if (ret_moves && json_get(row, "pvmove"))
+                        add_move(map, row, ret_moves);
         if (json_object_equal(rows, old))
                 return 0;
         /* A full disk must not hide the devices that are open now, so the failure is only logged. */

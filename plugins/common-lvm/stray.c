@@ -66,6 +66,8 @@ static int judge_target(void *userdata, const DmLinear *target)
         if (verdict == EXTENTS_OWN || verdict == EXTENTS_UNKNOWN)
                 return 0;
         stray_record_add_range(d->row, &range);
+        if (verdict == EXTENTS_MOVING || extent_map_is_from_pvmove(d->survey->map))
+                JSON_SET(d->row, J_BOOL01("pvmove", true));
         if (verdict != EXTENTS_NO_VOLUME)
                 JSON_SET(d->row, J_UINT("seqno", extent_map_get_seqno(d->survey->map)));
         return 0;
@@ -139,6 +141,14 @@ static int read_map(const Lvm *l, const VgPv *pv, const MdaState *state, ExtentM
         return 0;
 }
 
+int stray_read_map(const Lvm *l, ExtentMap **ret, struct storaged_error *err)
+{
+        MdaState state = { 0 };
+        const VgPv *pv = find_metadata(&l->state, &state);
+
+        return read_map(l, pv, &state, ret, err);
+}
+
 /* Returns -EAGAIN if the metadata has changed meanwhile. */
 static int survey_once(Lvm *l, json_object **ret, struct storaged_error *err)
 {
@@ -183,24 +193,24 @@ int stray_is_outdated(Lvm *l, const char *name, struct storaged_error *err)
         return json_find_row(outdated, "lv", name) != NULL;
 }
 
-int stray_list(Lvm *l, StrList *ret_open, StrList *ret_closed, struct storaged_error *err)
+int stray_list(Lvm *l, StrList *ret_open, StrList *ret_closed, json_object *ret_moves, struct storaged_error *err)
 {
         AUTO(extent_map_freep) ExtentMap *map = NULL;
         AUTO_JSON *outdated = NULL, *writable = json_array();
-        MdaState state = { 0 };
 
         TRY(list_outdated(l, &outdated, err));
         JSON_EACH (row, outdated) {
                 if (!lvm_is_in_use(l, json_get_string(row, "lv")))
                         continue;
                 strlist_append(ret_open, json_get_string(row, "lv"));
-                if (!json_get(row, "read-only")) /* a reader leaves no data behind */
+                /* A reader leaves no data behind, but its device has to follow a pvmove. */
+                if (!json_get(row, "read-only") || json_get(row, "pvmove"))
                         json_array_append(writable, json_object_get(row));
         }
         if (json_count_rows(writable) == 0 && !stray_record_exists(l))
                 return 0;
-        TRY(read_map(l, find_metadata(&l->state, &state), &state, &map, err));
-        return stray_record_update(l, map, writable, ret_closed, err);
+        TRY(stray_read_map(l, &map, err));
+        return stray_record_update(l, map, writable, ret_closed, ret_moves, err);
 }
 
 /* --- what the other nodes have published */
@@ -238,7 +248,7 @@ int stray_refuse_allocation(Lvm *l, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         char node[NAME_MAX + 1];
 
-        TRY(stray_list(l, &names, &names, err));
+        TRY(stray_list(l, &names, &names, NULL, err));
         if (names.n > 0)
                 return vg_record_refuse_stray(l->vg, l->host->node, err);
         return find_other_node(l, NULL, node) ? vg_record_refuse_stray(l->vg, node, err) : 0;
@@ -250,7 +260,7 @@ int stray_refuse_activation(Lvm *l, const char *name, struct storaged_error *err
         char node[NAME_MAX + 1];
 
         if (stray_record_exists(l))
-                TRY(stray_list(l, &open, &closed, err));
+                TRY(stray_list(l, &open, &closed, NULL, err));
         if (strlist_has(&closed, name) && !strlist_has(&open, name))
                 (void) snprintf(node, sizeof(node), "%s", l->host->node);
         else if (!find_other_node(l, name, node))

@@ -28,6 +28,7 @@
 #include "common-lvm/writer.h"
 #include "lvm/discard.h"
 #include "lvm/fencing/fencing.h"
+#include "lvm/follow-pvmove.h"
 #include "lvm/grow.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
@@ -607,22 +608,31 @@ static int await_luns(Act *a)
         return 0;
 }
 
-/* {"stray": [{"lv", "closed"?}]} */
+/* {"stray": [{"lv", "closed"?, "pvmove"?: {"ended", "read-only"}}]} */
 static int list_stray(Act *a)
 {
         AUTO(strlist_deinit) StrList open = STRLIST_INIT, closed = STRLIST_INIT;
+        AUTO_JSON *moves = json_empty_object();
         json_object *rows;
 
         TRY(vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err));
-        TRY(stray_list(a->l, &open, &closed, a->err));
+        TRY(stray_list(a->l, &open, &closed, moves, a->err));
         rows = json_array();
         for (size_t i = 0; i < open.n; i++)
                 json_array_append(rows, JSON_OBJECT(J_STRING("lv", open.items[i])));
         for (size_t i = 0; i < closed.n; i++)
                 if (!json_find_row(rows, "lv", closed.items[i]))
                         json_array_append(rows, JSON_OBJECT(J_STRING("lv", closed.items[i]), J_BOOL01("closed", true)));
+        JSON_EACH (row, rows)
+                if (json_get(moves, json_get_string(row, "lv")))
+                        JSON_SET(row, J_VALUE("pvmove", json_object_get(json_get(moves, json_get_string(row, "lv")))));
         a->answer = JSON_OBJECT(J_VALUE("stray", rows));
         return 0;
+}
+
+static int follow_pvmove(Act *a)
+{
+        return lvm_follow_pvmove(a->l, arg(a, "volume"), a->err);
 }
 
 static int dismiss_stray(Act *a)
@@ -957,6 +967,7 @@ static const struct {
         { "clean-up", clean_up },
         { "stray-list", list_stray },
         { "stray-dismiss", dismiss_stray },
+        { "pvmove-follow", follow_pvmove },
         { "pvmove-list", list_moving },
         { "thin-list", list_thin },
         { "thin-measure", measure_thin },
@@ -1009,6 +1020,8 @@ const struct storaged_action lvm_actions[] = {
         { "stray-list", "List the volumes whose data this node has written to extents that are not theirs.",
           STORAGE | READ, p_none },
         { "stray-dismiss", "Give up the data that this node has written outside a volume.", STORAGE, p_volume },
+        { "pvmove-follow", "Bring a volume's last writes to where pvmove has moved it.", STORAGE | STORAGED_ACTION_TASK,
+          p_volume },
         { "pvmove-list", "List the volumes that pvmove has locked.", STORAGE | READ, p_none },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
         { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, grow_measure_params },

@@ -643,7 +643,7 @@ static int refresh_all(Batch *b, struct storaged_error *err)
         for (Member *m = b->members; m < b->members + b->n; m++)
                 if (awaits_refresh(m))
                         extend_commit_target(l, &m->vol, m->growth.committed_bytes - m->growth.device.bytes);
-        TRY(stray_list(l, &stray, &stray, err));
+        TRY(stray_list(l, &stray, &stray, NULL, err));
         for (Member *m = b->members; m < b->members + b->n; m++) {
                 const char *name = m->vol.name;
 

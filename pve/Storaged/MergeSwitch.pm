@@ -35,13 +35,13 @@ sub await_end_of_job {
     return;
 }
 
-# A job that has failed may vanish without a trace, so the drives are asked for their images. Returns the step to announce.
+# A job that has failed may vanish without a trace, so the drives are asked for their images. Returns 'merged' or 'failed'.
 sub find_result {
     my ($ask, $chain) = @_;
     my ($top, $base) = map { '/' . basename($chain->{$_}{file}) } 'current', $chain->{current}{parent};
     my @files = map { $_->{inserted}{file} // '' } $ask->('query-block')->@*;
 
-    return (any { index($_, $base) >= 0 && index($_, $top) < 0 } @files) ? 'merged' : 'merging';
+    return (any { index($_, $base) >= 0 && index($_, $top) < 0 } @files) ? 'merged' : 'failed';
 }
 
 sub complete_merge {
@@ -65,7 +65,7 @@ sub complete_merge {
         return $result;
     }
     my $step  = succeeds(sub { await_end_of_job($call->{job}, $call->{ask}); find_result($call->{ask}, $chain) });
-    my $reply = $report->($step // 'merging');
+    my $reply = ($step // '') eq 'failed' ? {} : $report->($step // 'merging');
 
     if ($reply->{error}) {
         warn "$reply->{error}\nThe guest stays paused until its old image is dropped\n";

@@ -498,7 +498,7 @@ bool guest_is_stalled(const Guest *g)
 {
         if (guest_state_is_after_save(g->state))
                 return g->owner == GUEST_PVE && !str_eq(g->lock, "migrate") && guest_find_failed_disk(g);
-        return str_eq(g->state, "io-error");
+        return str_eq(g->state, "io-error") || g->is_paused_for_outage;
 }
 
 bool guest_has_name(const Guest *g, const char *name)

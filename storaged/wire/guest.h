@@ -87,12 +87,13 @@ typedef struct Guest {
         uint64_t vmid; /* 0 if the guest has no <vmid>.conf */
         enum guest_owner owner;
         bool is_container;
-        bool is_template;   /* from <vmid>.conf; not in JSON */
-        bool is_running;    /* also true while the guest is paused */
-        bool is_unasked;    /* only the configuration was read, so the guest may be running */
-        bool is_persistent; /* libvirt has the guest's definition */
-        bool has_hook;      /* libvirt on the guest's node is known to have storaged's hook */
-        char *state;        /* QEMU's run state */
+        bool is_template;          /* from <vmid>.conf; not in JSON */
+        bool is_running;           /* also true while the guest is paused */
+        bool is_unasked;           /* only the configuration was read, so the guest may be running */
+        bool is_paused_for_outage; /* storaged has paused it, because a LUN has no path; not in JSON */
+        bool is_persistent;        /* libvirt has the guest's definition */
+        bool has_hook;             /* libvirt on the guest's node is known to have storaged's hook */
+        char *state;               /* QEMU's run state */
         uint64_t pid;
         char *started, *qmp; /* the process's start time, and the socket of its monitor */
         char *problem;       /* why the guest can't be controlled */

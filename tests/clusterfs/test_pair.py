@@ -90,6 +90,26 @@ class Pair(ClusterfsTest):
         self.wait_writable(n1, n2)
         self.assertEqual(Path(n2.pve, "lease").read_text(), "n1")
 
+    def test_a_node_that_has_hung_does_not_discard_its_partners_changes(self):
+        n1, n2 = self.nodes
+        self.witness.leave(n1)
+        for process in n1.corosync, n1.fs:
+            process.send_signal(signal.SIGSTOP)
+        try:
+            Path(n2.pve, "lease").write_text("n2")
+            self.witness.leave(n2)
+            n2.stop_network()
+        finally:
+            for process in n1.corosync, n1.fs:
+                process.send_signal(signal.SIGCONT)
+        self.witness.serve(n1)
+        wait_until(lambda: has_vote_of_device(n1) or "may have a newer tree" in log_of(n1), "the device votes for n1", 60)
+        wait_until(lambda: "may have a newer tree" in log_of(n1), "n1 says why it waits", 60)
+        self.assertFalse(n1.is_writable())
+        n2.start_network()
+        self.wait_writable(n1, n2)
+        self.assertEqual(Path(n1.pve, "lease").read_text(), "n2")
+
     def test_either_node_continues_when_the_other_falls_silent(self):
         for stays, leaves in self.nodes, reversed(self.nodes):
             leaves.stop_network()

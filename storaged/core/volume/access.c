@@ -169,7 +169,8 @@ static int check_merge(const VolumeRecords *v, const VolumeAccess *a, struct sto
         return error_set(
                 err, -EBUSY,
                 MSG(MERGE_OUTCOME_UNKNOWN,
-                    "volume '%s' was being merged into its snapshot '%s' when node '%s' failed: if the task's log "
+                    "volume '%s' was being merged into its snapshot '%s' when its guest ended on node '%s': if the "
+                    "task's log "
                     "shows a completed block job, run `pvesm snapshot finish-merge`, and otherwise `pvesm unmark`"),
                 v->move_state.volume, v->move_state.snapshot, v->move_state.node);
 }

@@ -301,10 +301,6 @@ int activation_leave(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         if (!lease_leave(&v->records->lease, v->core->node))
                 return 0;
-        /* A merge that has failed leaves this state. It is only meant for the case that this node dies. */
-        if (v->records->move_state.state == MOVE_PHASE_MERGING && v->records->move_state.is_of_this_boot &&
-            str_eq(v->records->move_state.node, v->core->node))
-                TRY(job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err));
         TRY(job_store_records(j, v->records, RECORDS_LEASE, v->lock, err));
         local_group_note_release(v->core, v->storage);
         return 0;

@@ -150,6 +150,8 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
 
         (void) ret;
         v->may_yield = job_volume_may_yield(j, v);
+        if (volume_op_has(v->op, OP_LOCKED | OP_WRITES) && !volume_op_has(v->op, OP_LEASED | OP_READS))
+                TRY(job_local_group_check_change(j, v->storage, err));
         if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
                 if (has_volume)
                         TRY(job_storage_aliases_update(j, v->storage, err));

@@ -456,6 +456,50 @@ int job_local_group_check(Job *j, const char *volid, bool is_forced, struct stor
         return v->is_local || may_have_local_users(j, v) ? check_users(j, v, is_forced, err) : 0;
 }
 
+/* Whether the record is that of another member, which may still use its storage. */
+static bool is_other_user(const Core *c, json_object *use)
+{
+        const char *node = json_get_string(use, "node");
+        const StorageConfig *s = config_find(c->config, json_get_string(use, "storage") ?: "");
+
+        return node && !str_eq(node, c->node) && membership_find(c->members, node) && is_local_group(s) &&
+               storage_config_is_enabled_on(s, node);
+}
+
+int job_local_group_check_change(Job *j, const char *storage, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) Wanted *v = xcalloc(1, sizeof(*v));
+        AUTO(record_list_deinit) RecordList uses = { 0 };
+        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
+        AUTO_JSON *ours = NULL;
+
+        v->core = job_get_core(j);
+        (void) snprintf(v->storage, sizeof(v->storage), "%s", storage);
+        if (!is_local_group(s) || !membership_is_cluster(v->core->members) || storage_is_declared_local(v->core, s))
+                return 0;
+        TRY(identify_group(j, v, &ours, err));
+        if (!ours || json_count_rows(json_get(ours, "luns")) == 0)
+                return 0;
+        /* Of two nodes that begin at the same time, at least one sees the other's record. */
+        if (check_directory_answers(&why) < 0 || publish_use(j, ours, &why) < 0 ||
+            job_record_list(j, &group_use_record_kind, &uses, &why) < 0) {
+                v->is_local = true;
+                v->volid = v->storage;
+                return check_alone(j, v, &why, err);
+        }
+        VEC_EACH (use, &uses)
+                if (use->data && is_other_user(v->core, use->data) &&
+                    local_group_compare(ours, use->data) == GROUP_SAME_LUNS)
+                        return error_set(err, -EBUSY,
+                                         MSG(GROUP_CHANGED_WITHOUT_CLUSTER_LOCK,
+                                             "node '%s' uses the same volume group, and storage '%s' has no "
+                                             "cluster-wide lock for changing it: run `pvesm set %s --shared 1`, or "
+                                             "limit it to one node"),
+                                         json_get_string(use->data, "node"), storage, storage);
+        return 0;
+}
+
 /* --- keeping this node's records up to date, after a deactivation, an upgrade, a join or a change of storage.cfg */
 
 void local_group_note_release(Core *c, const char *storage)

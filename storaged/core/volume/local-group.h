@@ -24,6 +24,9 @@ bool local_group_claims(json_object *use, const char *lv);
  * nodes that begin at the same time, at least one then sees the other.
  */
 int job_local_group_check(Job *j, const char *volid, bool is_forced, struct storaged_error *err);
+/* Returns -EBUSY if another node uses the group of this local storage, and so may change its metadata at the same time.
+ */
+int job_local_group_check_change(Job *j, const char *storage, struct storaged_error *err);
 
 /* Call this after giving up a lease on the storage, so that this node's record stops claiming the volume. */
 void local_group_note_release(Core *c, const char *storage);

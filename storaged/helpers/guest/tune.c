@@ -99,7 +99,7 @@ static void add_drive(Tuning *t, json_object *disks, json_object *nodes, json_ob
 
                 (void) snprintf(layer.node, sizeof(layer.node), "%s", json_get_string(node, "node-name"));
                 layer.bytes = json_get_uint(json_get(node, "image"), "virtual-size", 0);
-                layer.cluster = tuning_read_cluster(node);
+                tuning_read_cluster(node, &layer);
                 /* QEMU does not keep detect-zeroes among the options of a -drive, so a reopen would turn it off. */
                 layer.detect_zeroes = json_get_string(node, "detect_zeroes");
                 /* Only the nodes that a live snapshot has opened lack the options of the command line. */

@@ -32,17 +32,24 @@ bool tuning_find_disk(json_object *disks, const char *path, char ret[static GUES
 {
         char device[GUEST_DEVICE_SIZE];
 
-        if (!tuning_name_device(path, device) || !json_get(disks, device))
+        if (path && !tuning_name_device(path, device))
+                l2_cache_name_file(path, device);
+        if (!path || !json_get(disks, device))
                 return false;
         memcpy(ret, device, sizeof(device));
         return true;
 }
 
-uint64_t tuning_read_cluster(json_object *node)
+void tuning_read_cluster(json_object *node, TuningLayer *layer)
 {
-        const uint64_t cluster = json_get_uint(json_get(node, "image"), "cluster-size", L2_CACHE_ANY_CLUSTER);
+        layer->table_bytes = json_get_uint(json_get(node, "image"), "cluster-size", L2_CACHE_ANY_CLUSTER);
+        layer->cluster = MIN(layer->table_bytes, LAYOUT_CLUSTER_MAX);
+}
 
-        return MIN(cluster, LAYOUT_CLUSTER_MAX);
+/* A file gets no more memory than QEMU gives it. */
+static bool is_file(const TuningLayer *layer)
+{
+        return layer->device[0] == L2_CACHE_FILE_PREFIX;
 }
 
 static uint64_t read_cgroup_limit(const char *cgroup)
@@ -84,7 +91,7 @@ static L2CacheRequest *share_memory(const Tuning *t)
         for (size_t i = 0; i < t->layers.n; i++) {
                 const TuningLayer *layer = &t->layers.items[i];
 
-                if (!layer->own_options)
+                if (!layer->own_options && !is_file(layer))
                         requests[i] = (L2CacheRequest) { .image_bytes = layer->bytes,
                                                          .cluster = layer->cluster,
                                                          .depth = layer->depth };
@@ -98,7 +105,7 @@ bool tuning_has_memory(const Tuning *t)
         AUTO(freep) L2CacheRequest *requests = share_memory(t);
 
         for (size_t i = 0; i < t->layers.n; i++)
-                if (!requests[i].is_granted)
+                if (!requests[i].is_granted || is_file(&t->layers.items[i]))
                         return false;
         return true;
 }
@@ -138,6 +145,14 @@ static int tune_layer(const Tuning *t, const TuningLayer *layer, bool is_granted
         if (layer->own_options)
                 return layer->own_options[0] ? reopen_layer(t, layer, layer->own_options, err) : 0;
         if (l2_cache_get_extra(layer->bytes, layer->cluster) == 0 || (is_granted && layer->has_full_cache))
+                return 0;
+        /* With a cache that is too small, QEMU caches parts of tables, and can then lose writes (decision 0076). */
+        if ((!is_granted || is_file(layer)) && layer->depth == 0 && layer->table_bytes > 0) {
+                options = xasprintf("l2-cache-size=%" PRIu64 ",l2-cache-entry-size=%" PRIu64, L2_CACHE_DEFAULT,
+                                    layer->table_bytes);
+                return reopen_layer(t, layer, options, err);
+        }
+        if (is_file(layer))
                 return 0;
         /* A layer beyond the memory limit is reopened too, because a snapshot or move may have enlarged its cache. */
         options = xasprintf("l2-cache-size=%" PRIu64, is_granted ? IMAGE_L2_CACHE_MAX : L2_CACHE_DEFAULT);

@@ -27,7 +27,7 @@ static const struct {
         [PAUSE_IO_ERROR] = { "io-error", 30 },  [PAUSE_MOVE] = { "paused", 600 },
         [PAUSE_SNAPSHOT] = { "paused", 60 },    [PAUSE_TEMP_EXTENSION] = { "paused", 1 },
         [PAUSE_MIGRATION] = { "paused", 60 },   [PAUSE_FREEZE] = { "paused", 1 },
-        [PAUSE_UNSAFE_DISK] = { "paused", 60 },
+        [PAUSE_UNSAFE_DISK] = { "paused", 60 }, [PAUSE_OUTAGE] = { "paused", 5 },
 };
 
 void guest_control_deinit(GuestControl *c)

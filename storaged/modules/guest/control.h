@@ -15,6 +15,7 @@ enum pause_reason {
         PAUSE_MIGRATION,
         PAUSE_FREEZE,
         PAUSE_UNSAFE_DISK,
+        PAUSE_OUTAGE,
 };
 
 /* One pause of a guest. The caller sets the first three members. */

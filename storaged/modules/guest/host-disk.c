@@ -42,6 +42,30 @@ int host_disk_find(const char *root, const char *path, char **name)
         return str_set(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
 }
 
+static bool is_built_on(const char *root, const char *device, const char *name)
+{
+        AUTO(freep) char *slaves = xasprintf("%s/sys/block/%s/slaves/*", root, device);
+        AUTO(globfree) glob_t below = { 0 };
+
+        if (str_eq(device, name))
+                return true;
+        if (glob(slaves, 0, NULL, &below) != 0)
+                return false;
+        for (size_t i = 0; i < below.gl_pathc; i++)
+                if (is_built_on(root, last_part(below.gl_pathv[i]), name))
+                        return true;
+        return false;
+}
+
+bool host_disk_is_built_on(const char *root, const char *path, const char *name)
+{
+        AUTO(freep) char *link = xasprintf("%s%s", root, path), *device = NULL;
+
+        if (str_skip(path, "/dev/") || str_skip(path, "/run/"))
+                device = realpath(link, NULL);
+        return device && is_built_on(root, last_part(device), name);
+}
+
 /* Returns the first line of a disk's sysfs attribute, or NULL. */
 static char *read_attribute(const char *root, const char *disk, const char *name)
 {

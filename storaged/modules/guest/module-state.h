@@ -21,6 +21,12 @@ typedef struct GuestModuleState {
         StrList created_alone;      /* the volumes that this node has created without a majority (agreed-guests.h) */
         struct Removal *removals;   /* the guests whose disks are being checked or taken away (hot-plug/removal.c) */
         json_object *plugged_disks; /* each running guest's disks in its last status file (hot-plug/removal.c) */
+        json_object *tuned_files;   /* each process's fingerprints of its large qcow2 files (large-files.h) */
+        json_object *being_paused;  /* the guests that are being paused for an outage (outage.h) */
+        json_object *moved_volumes; /* by storage: the volumes that pvmove has taken from under their devices */
+        StrList dead_maps;          /* the LUNs without paths */
+        bool knows_dead_maps;
+        uint64_t last_paused_usec; /* when the last of those pauses was done */
 } GuestModuleState;
 
 GuestModuleState *guest_module_state(const Core *c);

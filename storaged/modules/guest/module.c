@@ -81,6 +81,10 @@ static void deinit_module(Core *c)
         (void) sd_event_source_disable_unref(TAKE(guest_module_state(c)->definitions_watch));
         json_object_put(TAKE(guest_module_state(c)->frozen));
         strlist_deinit(&guest_module_state(c)->created_alone);
+        strlist_deinit(&guest_module_state(c)->dead_maps);
+        json_object_put(TAKE(guest_module_state(c)->being_paused));
+        json_object_put(TAKE(guest_module_state(c)->moved_volumes));
+        json_object_put(TAKE(guest_module_state(c)->tuned_files));
         follow_end(c);
         removals_end(c);
         publish_domains_end(c);

@@ -71,6 +71,14 @@ const RecordKind volatile_guest_run_record_kind = {
         .flags = RECORD_DISPOSABLE,
 };
 
+const RecordKind outage_pause_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "outage-pauses/*.json",
+        ABOUT("0.7.0", "Says that storaged has paused a guest, for a lost LUN or a pvmove. Written before the pause."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
 const RecordKind disk_removal_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "disk-removals/*.json",
@@ -184,6 +192,7 @@ const RecordKind *const guest_record_kinds[] = {
         &stored_definition_record_kind,
         &guest_run_record_kind,
         &volatile_guest_run_record_kind,
+        &outage_pause_record_kind,
         &disk_removal_record_kind,
         &migration_record_kind,
         &export_record_kind,

@@ -11,6 +11,7 @@ extern const RecordKind stored_definition_record_kind;
 extern const RecordKind guest_run_record_kind;
 extern const RecordKind volatile_guest_run_record_kind;
 extern const RecordKind disk_removal_record_kind;
+extern const RecordKind outage_pause_record_kind;
 extern const RecordKind migration_record_kind;
 extern const RecordKind export_record_kind;
 extern const RecordKind definitions_record_kind;

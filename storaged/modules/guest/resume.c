@@ -5,7 +5,7 @@
  * QEMU itself records the cause of such a pause: the guest's state is io-error, and the disk has an io-status.
  * Decisions are based on that information, not on a list of our own that could be lost or outdated. A guest that a user
  * has paused is therefore never resumed. If the storage still fails, QEMU pauses the guest again, and the guest sees no
- * error.
+ * error. The only pauses of our own that end here are those of outage.h.
  */
 #include "modules/guest/resume.h"
 
@@ -26,8 +26,10 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/control.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/large-files.h"
 #include "modules/guest/lost-locks.h"
 #include "modules/guest/module-state.h"
+#include "modules/guest/outage.h"
 #include "modules/guest/pauses.h"
 #include "modules/guest/policy.h"
 #include "modules/guest/volumes.h"
@@ -231,8 +233,10 @@ static int check_failed_disk(Job *j, Round *round, const Guest *g, const DiskRef
 static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
-        bool has_cause = false;
+        bool has_cause = g->is_paused_for_outage;
 
+        if (g->is_paused_for_outage)
+                TRY(outage_check_ended(job_get_core(j), g, err));
         TRY(job_guest_volumes(j, g, &volumes, err));
         VEC_EACH (v, &volumes)
                 if (v->lease == DISK_REF_LEASE_TAKE)
@@ -349,7 +353,8 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
                 return OUTCOME_WAITING;
         if (round->mode == RESUME_DRY_RUN || round->only_flushes)
                 return OUTCOME_READY;
-        if (job_guest_resume(j, &(GuestControl) { g, PAUSE_IO_ERROR }, why) < 0)
+        if (job_guest_resume(j, &(GuestControl) { g, g->is_paused_for_outage ? PAUSE_OUTAGE : PAUSE_IO_ERROR }, why) <
+            0)
                 return OUTCOME_WAITING;
         log_info("guest %s: resumed after an I/O error", g->id);
         return OUTCOME_RESUMED;
@@ -404,7 +409,10 @@ static int note_guests(Job *j, const Round *round, struct storaged_error *err)
 /* Handles each paused guest in the policy's order. The caller has read round->policy. */
 static int handle_all(Job *j, Round *round, struct storaged_error *err)
 {
+        const uint64_t read_usec = now_usec();
+
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err));
+        TRY(outage_mark_guests(job_get_core(j), &round->guests, read_usec, err));
         TRY(note_guests(j, round, err));
         INVENTORY_EACH (g, &round->guests)
                 if (guest_is_stalled(g))
@@ -477,6 +485,7 @@ static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
         r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
+        job_large_files_tune(j, &round.guests);
         if (round.paused.n > 0 || pauses_exist(c))
                 return BACKGROUND_E_AGAIN;
         background_task_schedule(c, &resume_background_task, INTERVAL_USEC);

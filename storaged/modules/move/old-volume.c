@@ -11,6 +11,7 @@
 #include "core/config/config.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/storage-aliases.h"
+#include "modules/move/copy-presence.h"
 #include "modules/move/parts.h"
 #include "wire/json-rows.h"
 

@@ -5,14 +5,6 @@
 #include "core/module.h"
 #include "core/volume/move-state.h"
 
-enum copy_presence {
-        COPY_UNKNOWN, /* its storage or node can't be asked */
-        COPY_PRESENT,
-        COPY_GONE,
-};
-
-/* `old` is the move state of the old volume. */
-enum copy_presence job_old_volume_find_copy(Job *j, const VolumeMoveState *old);
 /* Call this when a move has made the volume `copy`, whose name may have been freed just before. */
 void old_volume_note_new_copy(Core *c, const char *copy);
 /* Records that an old volume's copy is gone, if it still has the move state of the move `id`. In move-states.c. */

@@ -7,7 +7,7 @@
  */
 #include "core/volume/move-state.h"
 #include "modules/guest/inventory.h"
-#include "modules/move/old-volume.h"
+#include "modules/move/copy-presence.h"
 
 /* The parts of a volume's name, from volume_info(). */
 typedef struct VolumeName {

@@ -8,6 +8,7 @@ typedef struct SanModuleState {
         struct Luns *luns;                 /* lun.h; NULL in a passive core */
         /* vg-stray.c: the plugins' last answers by storage, and this node's records by name; NULL in a passive core */
         json_object *stray, *published_stray;
+        json_object *missed_repairs; /* the volumes that are following a pvmove (vg-missed.h) */
         /* vg-pvmove.c: the volumes of an interrupted pvmove, by storage; NULL in a passive core */
         json_object *interrupted_moves;
 } SanModuleState;

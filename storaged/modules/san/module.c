@@ -8,6 +8,7 @@
 #include "modules/san/doctor-groups.h"
 #include "modules/san/lun-dependents.h"
 #include "modules/san/lun-job.h"
+#include "modules/san/lun-outage.h"
 #include "modules/san/lun-parked.h"
 #include "modules/san/lun.h"
 #include "modules/san/module-state.h"
@@ -46,6 +47,7 @@ static int open_module(Core *c)
 {
         san_module_state(c)->stray = json_empty_object();
         san_module_state(c)->published_stray = json_empty_object();
+        san_module_state(c)->missed_repairs = json_empty_object();
         san_module_state(c)->interrupted_moves = json_empty_object();
         TRY(luns_new(&san_module_state(c)->luns, c));
         return multipath_config_new(&san_module_state(c)->multipath, c);
@@ -63,6 +65,7 @@ static void close_module(Core *c)
 {
         json_object_put(TAKE(san_module_state(c)->stray));
         json_object_put(TAKE(san_module_state(c)->published_stray));
+        json_object_put(TAKE(san_module_state(c)->missed_repairs));
         json_object_put(TAKE(san_module_state(c)->interrupted_moves));
 }
 
@@ -83,7 +86,7 @@ const Module san_module = {
         .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
-                                                    &lun_parked_background_task, &lun_remove_background_task,
+                                                    &lun_parked_background_task, &lun_outage_background_task, &lun_remove_background_task,
                                                     &vg_pvmove_background_task, &vg_stray_background_task,
                                                     &vg_writers_background_task),
         .records = san_record_kinds,

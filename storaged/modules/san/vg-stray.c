@@ -18,6 +18,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/san/module-state.h"
 #include "modules/san/record-kinds.h"
+#include "modules/san/vg-missed.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -94,7 +95,8 @@ static int examine(Job *j, const char *id, struct storaged_error *err)
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, id);
         AUTO(freep) char *name = NULL;
-        AUTO_JSON *answer = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL, *published = NULL;
         bool is_in_use;
 
         if (!is_watched(c, s))
@@ -105,9 +107,13 @@ static int examine(Job *j, const char *id, struct storaged_error *err)
         TRY(ask_plugin(j, s, &answer, err));
         if (!answer)
                 return 1;
+        if (name && json_count_rows(json_get(answer, "stray")) > 0)
+                (void) job_record_read(j, &stray_devices_record_kind, name, &published, &ignored);
+        job_missed_pause(j, id, json_get(answer, "stray"), json_get(published, "stray"));
         JSON_SET(san_module_state(c)->stray, J_VALUE(id, json_object_get(answer)));
         if (name)
                 TRY(publish(j, name, answer, err));
+        job_missed_repair(j, id, json_get(answer, "stray"));
         JSON_EACH (row, json_get(answer, "stray"))
                 if (json_get_bool(row, "closed", false))
                         TRY(dismiss_if_moved(j, id, json_get_string(row, "lv"), err));
@@ -190,6 +196,23 @@ static void report_closed(Problems *list, const char *storage, const char *lv)
         problem_add(list, &p, "%s", summary);
 }
 
+static void report_moving(Problems *list, const char *storage, const char *lv)
+{
+        const char *volid = problem_text(list, "%s:%s", storage, lv);
+        const char *summary =
+                problem_text(list,
+                             "%s on node '%s' has volume %s open while pvmove on another node moves it, so "
+                             "its guest is paused, and nothing is allocated in the group",
+                             name_user(list, volid, INVENTORY_PROCESSES), list->core->node, volid);
+        Problem p = make_problem(list, storage, lv);
+
+        p.remedy =
+                "wait for the end of the move, or end it with `pvmove --abort`; storaged then repairs the volume, and "
+                "resumes the guest";
+        p.alarm.text = problem_text(list, "%s; %s", summary, p.remedy);
+        problem_add(list, &p, "%s", summary);
+}
+
 static void report_open(Problems *list, const char *storage, const char *lv)
 {
         const char *volid = problem_text(list, "%s:%s", storage, lv);
@@ -232,6 +255,8 @@ void problems_of_stray_devices(Problems *list)
                 JSON_EACH (row, json_get(answer, "stray"))
                         if (json_get_bool(row, "closed", false))
                                 report_closed(list, *id, json_get_string(row, "lv"));
+                        else if (json_get(row, "pvmove") && !json_get_bool(json_get(row, "pvmove"), "ended", false))
+                                report_moving(list, *id, json_get_string(row, "lv"));
                         else
                                 report_open(list, *id, json_get_string(row, "lv"));
         }

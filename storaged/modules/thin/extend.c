@@ -25,6 +25,7 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "core/volume/local-group.h"
 #include "core/volume/settle.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -308,6 +309,7 @@ static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, Thin
         const uint64_t wait_usec = call->has_locks || tries_again ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
         const uint64_t end = now_usec() + LOCK_WAIT_USEC;
 
+        TRY(job_local_group_check_change(j, call->storage, err));
         for (bool is_late = false;; is_late = true) {
                 int r;
 

@@ -5,7 +5,11 @@
  */
 #include "wire/image/l2-cache.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
+#include <xxhash.h>
 
 #include "wire/image/layout.h"
 
@@ -43,4 +47,10 @@ void l2_cache_grant(L2CacheRequest *requests, size_t n, uint64_t budget)
                         if (requests[i].is_granted)
                                 budget -= extra;
                 }
+}
+
+void l2_cache_name_file(const char *path, char ret[static L2_CACHE_NAME_SIZE])
+{
+        (void) snprintf(ret, L2_CACHE_NAME_SIZE, "%c%016" PRIx64, L2_CACHE_FILE_PREFIX,
+                        (uint64_t) XXH3_64bits(path, strlen(path)));
 }

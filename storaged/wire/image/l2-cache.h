@@ -26,3 +26,8 @@ uint64_t l2_cache_get_extra(uint64_t image_bytes, uint64_t cluster);
 uint64_t l2_cache_get_budget(uint64_t node_memory, uint64_t guest_memory, uint64_t limit);
 /* Sets `is_granted` for the layers that fit into the budget. Upper layers go first, as every request passes them. */
 void l2_cache_grant(L2CacheRequest *requests, size_t n, uint64_t budget);
+
+#define L2_CACHE_FILE_PREFIX 'f'
+#define L2_CACHE_NAME_SIZE 18
+/* Makes a short name for a disk that is a file, without touching the file. No device has such a name. */
+void l2_cache_name_file(const char *path, char ret[static L2_CACHE_NAME_SIZE]);

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvmove, vgcfgrestore and the leftovers of other nodes in a shared volume group without a lock manager."""
+import json
 from tests.lab.labkit import san
 from tests.lib.base.harness import main, wait_until
 from tests.lib.lab.labthin import PATIENCE, ThinCase
@@ -48,17 +49,38 @@ class ByHand(ThinCase):
         wait_until(lambda: self.on(1, f"pvesm deactivate {volume}")[0] == 0, "the storage answers after the move", PATIENCE, 2)
         self.run_on(2, f"pvesm activate {volume}; pvesm deactivate {volume}")
 
-    def test_a_guest_that_pvmove_has_missed_is_reported_and_keeps_its_data_by_a_move(self):
+    def state(self, name):
+        return json.loads(self.run_on(2, f"/share/node/guest qmp {name} query-status"))["status"]
+
+    def test_a_guest_that_pvmove_has_missed_is_paused_and_keeps_its_writes(self):
         volume = self.raw_volume_on_lun_2(302)
         self.start_guest("missed", volume, "raw")
-        self.run_on(1, f"pvmove -i1 {san.device(2)}")
+        self.run_on(2, "/share/node/guest qmp missed cont")
+        self.run_on(1, f"setsid pvmove -i +999 {san.device(2)} > /dev/null 2>&1 < /dev/null & echo $! > /run/pvmove.pid;"
+                       "until dmsetup status ibm-pvmove0 2>&1 | grep -E ' ([0-9]+)/\\1 '; do sleep 1; done; pkill -F /run/pvmove.pid")
         self.write("missed", 7)
+        wait_until(lambda: self.state("missed") == "paused", "the guest is paused", PATIENCE, 1)
         self.refused(1, "pvesm alloc ibm 399 '' 4M --format raw", NO_ALLOCATION)
-        self.wait_for_problem(2, "VOLUME_STRAY", "guest missed", f"pvesm move {volume}")
-        wait_until(lambda: f"guest missed on node 'n2' has volume {volume}" in self.on(1, "pvesm alarm list")[1], "the alarm", PATIENCE, 2)
-        self.run_on(2, f"pvesm move {volume} spare; /share/node/guest end missed")
-        self.run_on(2, "pvesm activate spare:vm-302-disk-0; qemu-io -f raw -t none -c 'read -P 7 0 1M' /dev/spare/vm-302-disk-0")
+        self.wait_for_problem(2, "VOLUME_STRAY", "guest missed", "pvmove --abort")
+        self.restart(2)
+        self.run_on(1, "pvmove -i1")
+        wait_until(lambda: self.state("missed") == "running", "the guest is resumed", PATIENCE, 1)
+        self.run_on(2, f"/share/node/guest end missed; pvesm deactivate {volume}")
         self.wait_for_repair()
+        self.run_on(1, f"pvesm activate {volume}; qemu-io -f raw -t none -c 'read -P 7 0 1M' /dev/ibm/vm-302-disk-0; pvesm deactivate {volume}")
+        self.free(1, volume)
+
+    def test_a_pvmove_that_was_too_quick_to_be_seen_is_repaired_too(self):
+        volume = self.raw_volume_on_lun_2(308)
+        self.start_guest("late", volume, "raw")
+        self.run_on(2, "pkill -STOP -F /run/storaged.pid")
+        self.run_on(1, f"pvmove -i1 {san.device(2)}")
+        self.write("late", 8)
+        self.run_on(2, "pkill -CONT -F /run/storaged.pid")
+        self.wait_for_repair()
+        self.run_on(2, f"/share/node/guest end late; pvesm deactivate {volume}")
+        self.run_on(1, f"pvesm activate {volume}; qemu-io -f raw -t none -c 'read -P 8 0 1M' /dev/ibm/vm-308-disk-0; pvesm deactivate {volume}")
+        self.free(1, volume)
 
     def test_a_restore_that_takes_growth_back_stops_all_growth_until_it_is_undone(self):
         volume, other = self.alloc(1, 303, "1G"), self.filler(304, 48, burst=4)

@@ -55,8 +55,9 @@ class Leases(FenceWords, LabCase):
         edit("grep -v 'shared 1' /run/shared.cfg > /etc/pve/storage.cfg", 0)
         self.refused(2, f"pvesm activate {volume}", "is active on node 'n1'")
         self.must(1, f"kill {holder}; pvesm activate {volume}", timeout=120)
-        for verb in "activate", "free":
-            self.refused(2, f"pvesm {verb} {volume}", "is active on node 'n1', which uses the same volume group")
+        self.refused(2, f"pvesm activate {volume}", "is active on node 'n1', which uses the same volume group")
+        for n, command in (2, f"free {volume}"), (1, "alloc ibm 151 '' 4M"), (2, "alloc ibm 151 '' 4M"):
+            self.refused(n, f"pvesm {command}", "no cluster-wide lock for changing it")
         self.must(1, f"pvesm deactivate {volume}", timeout=120)
         self.must(2, f"pvesm activate {volume}", timeout=120)
         edit("pvesm set ibm --shared 0", 0)

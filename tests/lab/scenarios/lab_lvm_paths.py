@@ -160,6 +160,28 @@ class Paths(ThinCase):
             self.run_on(1, "pkill -F /run/holder")
         wait_until(lambda: "THIN_DISK" not in self.on(2, "pvesm doctor")[1], "no problem is left", PATIENCE, 2)
 
+    def test_a_guest_is_paused_shortly_before_queueing_ends(self):
+        guest = self.filler(320, 1)
+        guest.start(1)
+        guest.wait_done()
+        self.run_on(1, "sed -i 's/no_path_retry .*/no_path_retry 20/' /etc/multipath.conf; multipathd reconfigure")
+        self.wait_for("multipathd show maps raw format %Q | sort -u | grep -x '20 chk'")
+        for fabric in 2, 3:
+            self.fault("path-down", 1, fabric)
+        try:
+            self.wait_for("multipathd show maps raw format %Q | grep -E '^(19|2[0-9]) sec'")
+            self.assertEqual(guest.state(), "running")
+            self.wait_for("test $(multipathd show maps raw format %Q | sort -u) = off")
+            self.restart(1)
+            self.assertEqual(guest.state(), "paused")
+            self.wait_for_problem(1, "GUEST_PAUSED", "has no path")
+        finally:
+            for fabric in 2, 3:
+                self.fault("path-up", 1, fabric)
+            san.wait_paths(self.lab, 1, 4)
+        guest.wait_state("running")
+        guest.end()
+
     def test_a_map_that_is_being_reloaded_is_not_missing(self):
         volume = self.alloc(1, 304)
         self.run_on(1, f"pvesm snapshot add {volume} daily")

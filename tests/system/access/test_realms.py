@@ -23,8 +23,8 @@ class Realms(LoginTest):
                      "--comment", "Büro: 100%", "--default")
         kept = FOREIGN.replace("\tdefault 1\n", "")
         self.assertEqual(read(self.d, "domains.cfg"),
-                         kept + "\nad: corp\n\tcomment B%C3%BCro%3A 100%25\n\tdefault 1\n\tdomain example.test\n\tmode ldap+starttls\n"
-                                "\tport 3268\n\tserver1 ::1\n\tverify 1\n\n")
+                         kept + "\nad: corp\n\tcomment B%C3%BCro%3A 100%25\n\tdefault 1\n\tdomain example.test\n\tport 3268\n"
+                                "\tserver1 ::1\n\tmode ldap+starttls\n\tverify 1\n\n")
         self.assertEqual(read(self.d, "priv/realm/corp.pw"), "hush")
         self.assertIn({"realm": "corp", "type": "ad", "comment": "Büro: 100%", "default": 1}, self.d.get("/access/domains"))
         for path in ("/access/domains", "/access/domains/corp", "/access/domains/sso"):
@@ -43,7 +43,7 @@ class Realms(LoginTest):
         write(self.d, "domains.cfg", FOREIGN)
         for name, given, mode, verify in (("new", {}, "ldaps", 1), ("plain", {"mode": "ldap"}, "ldap", None), ("tls", {"port": 389}, "ldap+starttls", 1),
                                           ("trusting", {"verify": 0}, "ldaps", 0), ("legacy", {"secure": 1}, None, 1)):
-            self.d.post("/access/domains", **{**OFFICE, "realm": name, **given})
+            self.assertEqual(self.d.request("POST", "/access/domains", {**OFFICE, "realm": name, **given}).status, 200)
             realm = self.d.get("/access/domains/" + name)
             self.assertEqual((realm.get("mode"), realm.get("verify")), (mode, verify), name)
         unsafe = [row["message"].split("'")[1] for row in self.d.get("/cluster/doctor") if row["code"] == "REALM_UNSAFE"]

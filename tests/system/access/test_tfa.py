@@ -176,7 +176,7 @@ class SecondFactor(LoginTest):
         self.assertEqual(len(set(keys)), 10)
         self.assertNotIn(keys[0], read(self.d, FILE))
         self.cli_refused(self.d.pvesm("user", "tfa", "add", "ann@pve", "--type", "recovery", check=False), text="already has")
-        self.admitted(otp=totp(self.now(), key))
+        self.admitted(otp=totp(self.now() + 30, key))
         self.admitted(otp="recovery:" + keys[9])
         self.assertEqual([line.split()[0] for line in self.d.pvesm("user", "tfa", "list", "ann@pve").lines], ["Type", "totp", "recovery"])
         self.cli_refused(self.d.pvesm("user", "tfa", "delete", "ann@pve", "--id", "none", check=False), text="does not exist")

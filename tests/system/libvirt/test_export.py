@@ -39,7 +39,7 @@ class Export(WithLibvirt, DaemonTest):
         self.has_all(self.volid, confirmed, self.data)
         self.d.pvesm("guest", "start", "web")
         self.virsh("destroy", "web")
-        self.d.pvesm("free", self.volid)
+        self.d.pvesm("free", self.volid, "--force")
         self.virsh("define", self.backup + "/domain.xml")
         self.assertIn("part of an export", self.virsh("start", "web", check=False).err)
         self.d.pvesm("guest", "move", "web", "two")

@@ -171,6 +171,15 @@ class Snapshots(LostWork):
         self.assert_starts_with(volume, written)
         self.assertIn("has no interrupted merge", finish(self.n1, volume).err)
 
+    def test_a_guest_that_crashes_in_an_unwatched_merge_does_not_start_on_the_old_image(self):
+        volume, snapshot, guest = self.switch_unwatched(100)
+        guest.kill()
+        written = max(numbers(snapshot))
+        self.n3.d.pvesm("deactivate", volume)
+        self.assertIn("snapshot finish-merge", self.n3.d.pvesm("activate", volume, check=False).err)
+        self.n3.d.pvesm("snapshot", "finish-merge", volume)
+        self.assertEqual((self.marks(), max(numbers(self.path_of(volume)))), ({}, written))
+
     def test_an_unwatched_merge_is_finished_after_a_reboot(self):
         volume, snapshot, guest = self.switch_unwatched(100)
         guest.kill()

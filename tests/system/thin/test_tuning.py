@@ -194,6 +194,24 @@ class Libvirt(TuningCase):
             <devices>{disk}<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>""", "ascii")
         self.virsh("create", str(path))
 
+    def test_a_large_file_gets_whole_tables_by_itself(self):
+        def loaded():
+            def count():
+                return int(pathlib.Path(f"/proc/{pid}/io").read_text("ascii").split()[1])
+            before = count()
+            self.virsh("qemu-monitor-command", "g", "--hmp", f'qemu-io -d virtio-disk0/virtio-backend "read -q {next(gibs) * GiB + FULL} 4k"')
+            return count() - before
+
+        self.d.add_dir("files", content="images", preallocation="off")
+        volid = self.d.alloc("files", 100, format="qcow2", size="300G")
+        path, gibs = self.d.path(volid), iter(range(1, 100))
+        run("qemu-io", *(f"-cwrite -q {gib}G 4k" for gib in range(1, 100)), path)
+        self.start(f"<disk type='file'><driver type='qcow2'/><source file='{path}'/><target dev='vda'/></disk>")
+        pid = self.d.get("/nodes/n1/guests")[0]["pid"]
+        self.assertLess(loaded(), 32 << 10)
+        self.d.pvesm("activate", volid)
+        wait_until(lambda: loaded() >= 64 << 10, "QEMU loads whole tables", 60, 1)
+
     def start_on(self, device, cache=""):
         self.start(f"<disk type='block'><driver type='qcow2' cache='none'>{cache}</driver><source dev='{device.path}'/><target dev='vda'/></disk>")
 

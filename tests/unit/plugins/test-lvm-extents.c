@@ -64,7 +64,7 @@ static void a_move_has_left_the_device_behind(void **state)
 static void other_layouts_and_running_moves_are_not_judged(void **state)
 {
         (void) state;
-        assert_int_equal(judge(BARE("M"), (ExtentRange) { 0, 200, ID("P"), 2048 }), EXTENTS_UNKNOWN);
+        assert_int_equal(judge(BARE("M"), (ExtentRange) { 0, 200, ID("P"), 2048 }), EXTENTS_MOVING);
         assert_int_equal(judge(BARE("T"), (ExtentRange) { 0, 200, ID("P"), 2048 }), EXTENTS_UNKNOWN);
 }
 

@@ -81,7 +81,7 @@ static int read_clusters(Tuning *t, virDomain *domain, struct storaged_error *er
 
         TRY(domain_list_nodes(domain, &nodes, err));
         VEC_EACH (layer, &t->layers)
-                layer->cluster = tuning_read_cluster(json_find_row(nodes, "node-name", layer->node));
+                tuning_read_cluster(json_find_row(nodes, "node-name", layer->node), layer);
         return 0;
 }
 
