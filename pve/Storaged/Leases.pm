@@ -12,6 +12,7 @@ use Storaged::Internals;
 use Storaged::Node qw(succeeds task_object task_type);
 use Storaged::Qmeventd;
 use Storaged::ThinDrives;
+use Storaged::Status;
 use Storaged::ThinRoom;
 use Storaged::VolumeName qw(format_of is_disk is_qcow2_on_lvm is_saved_memory);
 
@@ -47,6 +48,7 @@ sub activate_volume {
 
     return $builtin->activate_volume(@arguments) if !is_disk($builtin, $volname);
     check_qcow2_on_lvm($builtin, $storeid, $scfg, $volname) if is_qcow2_on_lvm($scfg, $volname);
+    my $began = time();
     my $reply = try_change(
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,
@@ -63,6 +65,7 @@ sub activate_volume {
     if ($is_unable && (!$reply->{status} || $reply->{error} =~ /Corosync does not answer/)) {
         $reply->{error} .= '. If a guest must start now, and no other node uses its disks, run storaged-emergency-start VMID';
     }
+    Storaged::Status::announce_fences($began);
     data_of($reply);
     Storaged::Qmeventd::protect_guests();
     Storaged::ThinRoom::borrow_room($storeid, $volname);

@@ -31,10 +31,32 @@ sub is_status_pass {
     return $cache->{status_only} || Storaged::Internals::is_running('status_pass');
 }
 
-sub is_about_to_be_unfenced {
+sub read_fences {
     my $text = read_text(root() . '/etc/pve/priv/storaged/fencing/state.json');
     local $@ = undef;
-    my $fence = $text && eval { JSON::decode_json($text)->{nodes}{ hostname() =~ s/[.].*//r } };
+
+    return ($text && eval { JSON::decode_json($text)->{nodes} }) || {};
+}
+
+my %announced_fences;
+
+# Names in the task's log the nodes that storaged has fenced for a takeover since the time $since.
+sub announce_fences {
+    my ($since) = @_;
+    my $fences = read_fences();
+
+    for my $node (sort keys %$fences) {
+        my $fence    = $fences->{$node};
+        my $storages = join ', ', grep { $fence->{storages}{$_}{fenced} } sort keys %{ $fence->{storages} // {} };
+
+        next if ($fence->{time} // 0) < $since || !$storages || $announced_fences{"$node $storages"}++;
+        warn "storaged has fenced node '$node' on $storages; its other guests there can't write until that node is back\n";
+    }
+    return;
+}
+
+sub is_about_to_be_unfenced {
+    my $fence = read_fences()->{ hostname() =~ s/[.].*//r };
 
     return 0 if !$fence || !$fence->{automatic} || !$fence->{boot};
     return "$fence->{boot}\n" ne read_text('/proc/sys/kernel/random/boot_id');

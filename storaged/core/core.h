@@ -68,6 +68,7 @@ struct Core {
         Watch *watch;               /* cluster/watch.h: reports changes that other nodes make */
         Links *links;               /* core/nodes/links.h; NULL: passive */
         HttpsCert *https_cert;      /* core/nodes/https-cert.h; NULL: no HTTPS port */
+        StrList fenced_storages;    /* those that refuse this node, according to the record of fences */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
         const struct BackgroundTask *const *background_tasks; /* core/job/background-task.h; NULL ends; NULL: passive */

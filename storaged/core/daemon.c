@@ -559,6 +559,7 @@ Core *daemon_free(Core *c)
         oneshot_drop_spare(c);
         (void) worker_pool_free(c->workers);
         (void) schema_free(c->schema);
+        strlist_deinit(&c->fenced_storages);
         free(c->node);
         closep(&c->root_lock);
         if (!is_hanging) {

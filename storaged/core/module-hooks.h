@@ -151,6 +151,11 @@ typedef struct ModuleHooks {
          * fences nothing, if one of them is known not to be able to.
          */
         int (*fence_for_recovery)(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
+        /*
+         * Fences an offline node on the storage, if that fence can be made and lifted again, because the node's volume
+         * is being taken over on the administrator's word. A failure raises an alarm.
+         */
+        void (*fence_before_takeover)(Job *j, const char *node, const char *storage);
         /* Appends what the cluster loses with the removal of a node or, if `node` is NULL, of its quorum device. */
         void (*warn_of_fewer_votes)(Job *j, const char *node, StrList *ret);
         /* Tells whether the storage's server would keep QEMU's lock on a disk after this node has died. */

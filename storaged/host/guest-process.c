@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -78,6 +79,16 @@ bool guest_process_has_ended(json_object *process, int wait_ms)
                 return r == -ESRCH;
         return !str_eq(start, json_get_string(process, "started")) ||
                (fd >= 0 && poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, wait_ms) > 0);
+}
+
+void guest_process_kill(json_object *process)
+{
+        pid_t pid = (pid_t) json_get_int(process, "pid", 0);
+        AUTO(closep) int fd = (int) syscall(SYS_pidfd_open, pid, 0);
+        AUTO(freep) char *start = NULL;
+
+        if (fd >= 0 && guest_process_get_start(pid, &start) >= 0 && str_eq(start, json_get_string(process, "started")))
+                (void) syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
 }
 
 bool guest_process_is_qemu(pid_t pid)

@@ -37,3 +37,5 @@ int guest_process_list_containers(const char *root, json_object *vmids);
 bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);
 /* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
 bool guest_process_has_ended(json_object *process, int wait_ms);
+/* Sends SIGKILL to the process with this "pid" and "started", if it still exists. */
+void guest_process_kill(json_object *process);

@@ -102,8 +102,9 @@ static int scsi_read(int fd, Reservation *r)
         r->generation = (uint32_t) (be64toh(list[0]) >> 32);
         r->type = holder[7] ? holder[21] & 15u : 0;
         e = ask(fd, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)); /* a LUN need not support this */
-        r->can_last = e == 0 && (capabilities[2] & 1);
-        r->is_lasting = e == 0 && (capabilities[3] & 1);
+        const bool is_unknown = e < 0 && e != -EOPNOTSUPP; /* persistence may be on then, and must stay on */
+        r->can_last = is_unknown || (e == 0 && (capabilities[2] & 1));
+        r->is_lasting = is_unknown || (e == 0 && (capabilities[3] & 1));
         r->lacks_type = e == 0 && (capabilities[3] & TYPE_MASK_IS_VALID) && !(capabilities[4] & 1u << RESERVATION_TYPE);
         return e == -ENOLINK ? e : 0;
 }

@@ -339,19 +339,28 @@ static int register_path(const Reservation *r, const char *disk, uint64_t key, b
         return e;
 }
 
+/*
+ * Whether a registration that has failed may be repeated without asking for persistence across a power loss (APTPL).
+ * The last REGISTER sets that for the whole LUN, so a passing error must not turn it off. But LIO offers persistence
+ * even if it has no place for the state, and then fails each time.
+ */
+static bool may_go_without_aptpl(int error, bool is_in_force)
+{
+        return error == -EOPNOTSUPP || (error < 0 && error != -EBADE && error != -ENOLINK && !is_in_force);
+}
+
 int reservation_register(const Reservation *r, uint64_t key)
 {
-        bool is_lasting = r->can_last;
+        bool is_in_force = r->is_lasting;
         int result = -ENOLINK;
 
         for (size_t i = 0; i < r->paths.n; i++) {
-                int e = register_path(r, r->paths.items[i], key, is_lasting);
+                int e = register_path(r, r->paths.items[i], key, r->can_last);
 
-                /*
-                 * Retry without asking for persistence across a power loss. LIO offers persistence even if it has no
-                 * place to store the state.
-                 */
-                if (e < 0 && e != -EBADE && is_lasting)
+                if (r->can_last && may_go_without_aptpl(e, is_in_force))
+                        e = register_path(r, r->paths.items[i], key, true);
+                is_in_force |= e >= 0 && r->can_last;
+                if (r->can_last && may_go_without_aptpl(e, is_in_force))
                         e = register_path(r, r->paths.items[i], key, false);
                 if (e != -ENOLINK && (result == 0 || result == -ENOLINK))
                         result = e;
@@ -361,16 +370,10 @@ int reservation_register(const Reservation *r, uint64_t key)
 
 int reservation_unregister(const Reservation *r, uint64_t key)
 {
-        /*
-         * Ask for persistence across a power loss even when unregistering, because the last REGISTER command sets it
-         * for all hosts.
-         */
-        bool is_lasting = r->can_last;
-
         for (size_t i = 0; i < r->paths.n; i++) {
-                int e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, is_lasting });
+                int e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, r->can_last });
 
-                if (e < 0 && e != -EBADE && is_lasting)
+                if (r->can_last && may_go_without_aptpl(e, r->is_lasting))
                         e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, false });
                 if (e < 0 && e != -EBADE && e != -ENOLINK)
                         return e;

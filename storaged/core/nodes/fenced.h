@@ -3,10 +3,11 @@
 /*
  * The record of fenced nodes, which modules/fencing defines and writes:
  *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "automatic"?,
- *                                   "only"?: [ID], "storages": {ID: ROW}}}}
+ *                                   "only"?: [ID], "held"?: [VOLUME], "time"?, "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.
- * `by` is the node that has fenced it; `alone` is 1 if that node had no majority; `automatic` is 1 if HA has made
- * the fence, and so ends it, too. `only` limits such a fence to the storages of the guests that HA has recovered.
+ * `by` is the node that has fenced it; `alone` is 1 if that node had no majority; `automatic` is 1 if storaged has made
+ * the fence unasked, and so ends it, too. `only` limits such a fence to the storages from which guests are taken over.
+ * `held` has the volumes that the node held, and `time` is when a storage was last added to the fence.
  * ROW is {"fenced", "method", "proof", "place", "params"}; it has `params` once the storage may have been changed.
  * A row that is not fenced has "lapsed" if the storage had confirmed the fence before, and "added" if the storage came
  * after the fence. "ends" is when the storage will end the fence by itself, and "restored" when it was last restored.
@@ -38,5 +39,5 @@ bool fenced_is_proven(json_object *nodes, const char *node, const char *storage)
 bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot);
 /* If the node's fence is limited to some storages, removes the others from the list, and returns true. */
 bool fenced_limit_storages(json_object *nodes, const char *node, StrList *storages);
-/* Whether the node is fenced by HA, and no administrator has fenced it since. */
+/* Whether the node is fenced automatically, and no administrator has fenced it since. */
 bool fenced_is_automatic(json_object *nodes, const char *node);

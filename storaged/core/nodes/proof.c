@@ -130,11 +130,32 @@ static int collect(Job *j, Inquiry *in, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
+/* Whether only the administrator's word says that a member of the cluster can't write. */
+static bool rests_on_word(const Core *c, const Inquiry *in)
+{
+        const enum proof proof = proof_judge(&in->evidence);
+
+        return (proof == PROOF_VOUCHED_FOR || proof == PROOF_DECLARED_OFF) && !in->evidence.is_fenced &&
+               !in->evidence.was_reset && membership_find(c->members, in->question->node);
+}
+
+static int investigate(Job *j, Inquiry *in, struct storaged_error *err)
+{
+        const ProofQuestion *q = in->question;
+
+        TRY(collect(j, in, err));
+        if (!q->fences_first || !rests_on_word(job_get_core(j), in))
+                return 0;
+        MODULES_NOTIFY(fence_before_takeover, j, q->node, q->storage);
+        *in = (Inquiry) { q };
+        return collect(j, in, err);
+}
+
 int job_proof_find(Job *j, const ProofQuestion *q, struct storaged_error *err)
 {
         Inquiry in = { q };
 
-        TRY(collect(j, &in, err));
+        TRY(investigate(j, &in, err));
         return (int) proof_judge(&in.evidence);
 }
 
@@ -168,7 +189,7 @@ int job_proof_require(Job *j, const ProofQuestion *q, struct storaged_error *err
         Inquiry in = { q };
         enum proof proof;
 
-        TRY(collect(j, &in, err));
+        TRY(investigate(j, &in, err));
         proof = proof_judge(&in.evidence);
         if (proof != PROOF_NONE)
                 return (int) proof;

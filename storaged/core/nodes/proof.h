@@ -35,6 +35,7 @@ typedef struct ProofQuestion {
          */
         const StrList *held;
         bool is_for_ha_guest; /* the volume belongs to a guest of storaged's HA, which a shutdown is known to stop */
+        bool fences_first;    /* before the administrator's word counts, the node is fenced if that is possible */
         bool skips_wait;      /* for a prediction: answer as if the time of --gone-after had passed */
 } ProofQuestion;
 

@@ -190,7 +190,8 @@ static void add_seconds(StrBuf *row, const char *key, uint64_t usec)
 static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
 {
         const StorageStatus *known = storage_get_status(c, s);
-        bool asked = storage_config_is_usable_on(s, c->node), active = asked && known->state == STORAGE_ACTIVE;
+        const bool asked = storage_config_is_usable_on(s, c->node), is_fenced = strlist_has(&c->fenced_storages, s->id);
+        const bool active = asked && known->state == STORAGE_ACTIVE && !is_fenced;
         const char *word = storage_state_to_string(known->state), *reason;
         AUTO(trouble_deinit) Trouble trouble = { 0 };
         char unsupported[STORAGED_ERROR_TEXT];
@@ -205,6 +206,10 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
         } else if (s->broken) {
                 word = "broken";
                 reason = s->broken;
+        } else if (is_fenced) {
+                word = storage_state_to_string(STORAGE_INACTIVE);
+                reason = MSG(THIS_NODE_IS_FENCED, "this node is fenced, so the storage refuses its writes; see `pvesm "
+                                                  "fencing list`");
         }
         if (!storage_config_is_enabled_on(s, c->node)) {
                 word = "disabled";

@@ -75,12 +75,14 @@ static enum proof_word get_word(const VolumeJob *v, const StrList *named)
 
 static int require_proof(Job *j, const VolumeJob *v, const char *node, enum proof_word word, struct storaged_error *err)
 {
+        const bool is_for_ha = json_get_bool(v->args, "for_ha", false); /* HA makes its own fences */
         const ProofQuestion q = { .node = node,
                                   .storage = v->storage,
                                   .word = word,
                                   .volid = v->volid,
                                   .boot = volume_get_holder_boot(v->records, node),
-                                  .is_for_ha_guest = json_get_bool(v->args, "for_ha", false) };
+                                  .is_for_ha_guest = is_for_ha,
+                                  .fences_first = !is_for_ha };
 
         return job_proof_require(j, &q, err);
 }
@@ -196,9 +198,13 @@ static int shut_out(Job *j, const Takeover *t, const Holder *h, struct storaged_
         struct storaged_error why = STORAGED_ERROR_INIT;
         const VolumeJob *v = t->request;
         const Lease *lease = &v->records->lease;
+        const StorageConfig *s = config_find(v->core->config, v->storage);
         json_object *params = find_fence(t, h->node);
         int r;
 
+        /* A guest does not wait for the confirmation of a fence on which nothing depends. */
+        if (proof_shows_end(h->proof) && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE))
+                return 0;
         if (params)
                 r = confirm_fence(j, t->request, h->node, params, &why);
         else

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Fences and unfences nodes automatically on behalf of Proxmox VE's HA.
+ * Makes the fences that nobody has asked for, and lifts them again. storaged's own HA has its own.
  *
- * A node is fenced only once the HA manager gives it the state `fence`, because the manager takes no action against a
- * node that returns within a minute. A node that has rebooted is unfenced, because the manager will give guests back to
- * it.
+ * Even with manual fencing, a node is fenced on the storages from which its guests are taken over: when Proxmox VE's HA
+ * manager gives it the state `fence`, when that HA has recovered a guest without waiting for a watchdog, and when the
+ * administrator takes a volume over. The HA manager takes no action against a node that returns within a minute.
  *
- * Apart from that, and even with manual fencing, a node is fenced on the storages of a guest that HA has recovered from
- * it without waiting for a watchdog. The start of that guest asks for this.
+ * The node is unfenced when it has rebooted, or has returned and ended its instances of those guests.
  *
  * Every node watches for these cases, and the one that gets the cluster's fencing lock acts. pmxcfs does not report
  * changes of the manager's status file, so the file is polled while a node is offline or fenced.
@@ -24,13 +23,28 @@
 #include "core/job/thread.h"
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/managed.h"
+#include "core/volume/held.h"
 #include "modules/fencing/ability.h"
 #include "modules/fencing/fence-node.h"
+#include "modules/fencing/module-state.h"
+#include "modules/fencing/return.h"
+#include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
+#include "wire/volname.h"
 
 #define POLL_USEC (3 * USEC_PER_SEC)
 
-enum step { STEP_NONE, STEP_WATCH, STEP_FENCE, STEP_FENCE_SILENT, STEP_FENCE_UNARMED, STEP_UNFENCE };
+enum step {
+        STEP_NONE,
+        STEP_WATCH,
+        STEP_FENCE,
+        STEP_FENCE_SILENT,
+        STEP_FENCE_UNARMED,
+        STEP_FENCE_TAKEOVER,
+        STEP_UNFENCE,
+        STEP_UNFENCE_RETURNED, /* without a reboot */
+};
 
 static int read_status(Core *c, void *data, struct storaged_error *err)
 {
@@ -44,16 +58,31 @@ static int read_status(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
+static bool follows_manager(const Core *c, const FencingState *fencing_state)
+{
+        return !fencing_state->options.ignores_pve_ha && (schema_is_beside_pve(c->schema) || pve_is_host(c));
+}
+
+static enum step judge_fenced(const Core *c, const FencingState *fencing_state, const char *node)
+{
+        if (!fencing_state_is_online(c, node))
+                return STEP_WATCH;
+        if (fenced_has_rebooted(fencing_state->fenced, node, fencing_state_get_text(fencing_state, node, "boot")))
+                return STEP_UNFENCE;
+        /* After a fence without a majority, the node may have had a quorum of its own, and have changed leases. */
+        return json_get_bool(json_get(fencing_state->fenced, node), "alone", false) ? STEP_WATCH : STEP_UNFENCE_RETURNED;
+}
+
 static enum step judge(const Core *c, const FencingState *fencing_state, json_object *status, const char *node)
 {
-        const char *boot = fencing_state_get_text(fencing_state, node, "boot");
-        bool is_online = fencing_state_is_online(c, node);
+        const bool is_limited = json_get(json_get(fencing_state->fenced, node), "only");
 
-        if (str_eq(node, c->node) || ha_is_used(c))
+        if (str_eq(node, c->node) || (ha_is_used(c) && !is_limited))
                 return STEP_NONE;
         if (fenced_is_automatic(fencing_state->fenced, node))
-                return is_online && fenced_has_rebooted(fencing_state->fenced, node, boot) ? STEP_UNFENCE : STEP_WATCH;
-        if (!fencing_state->options.follows_pve_ha || is_online || fenced_has(fencing_state->fenced, node))
+                return judge_fenced(c, fencing_state, node);
+        if (!follows_manager(c, fencing_state) || fencing_state_is_online(c, node) ||
+            fenced_has(fencing_state->fenced, node))
                 return STEP_NONE;
         return str_eq(json_get_string(json_get(status, "node_status"), node), "fence") ? STEP_FENCE : STEP_WATCH;
 }
@@ -73,7 +102,7 @@ static bool is_gone_unfenced(const Core *c, const FencingState *fencing_state, c
 typedef struct Order {
         enum step step;
         char node[256];
-        StrList storages; /* for STEP_FENCE_UNARMED */
+        StrList storages; /* the only ones to fence; if it is empty, all */
 } Order;
 
 static void order_free(void *data)
@@ -100,7 +129,7 @@ static int is_wanted(Job *j, const char *node, void *data, struct storaged_error
 
         TRY(job_fencing_state_load(j, &fencing_state, err));
         TRY(job_in_io_thread(j, read_status, &status, err));
-        if (o->step == STEP_FENCE_UNARMED)
+        if (o->step == STEP_FENCE_UNARMED || o->step == STEP_FENCE_TAKEOVER)
                 return !fencing_state_is_online(job_get_core(j), node) &&
                        !is_fenced_on_all(&fencing_state, node, &o->storages);
         if (o->step == STEP_FENCE_SILENT)
@@ -114,15 +143,19 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
                 [STEP_FENCE] = "is about to be recovered by Proxmox VE's HA",
                 [STEP_FENCE_SILENT] = "answers at none of its addresses, and its unfinished change blocks a storage",
                 [STEP_FENCE_UNARMED] = "had no armed watchdog, and Proxmox VE's HA has recovered a guest from it",
+                [STEP_FENCE_TAKEOVER] = "is offline, and one of its volumes is being taken over",
                 [STEP_UNFENCE] = "has rebooted",
+                [STEP_UNFENCE_RETURNED] = "has returned, and has ended its instances of the guests that were taken over",
         };
         Order *o = data;
-        const FenceOrder order = { o->node, is_wanted, o, o->storages.n > 0 ? &o->storages : NULL };
+        const FenceOrder order = { o->node, is_wanted, o, o->storages.n > 0 ? &o->storages : NULL,
+                                   .needs_no_majority = o->step == STEP_FENCE_TAKEOVER,
+                                   .confirm_return = o->step == STEP_UNFENCE_RETURNED ? job_return_ask : NULL };
         int r;
 
         (void) ret;
         job_log(j, "node %s %s", o->node, reasons[o->step]);
-        r = o->step == STEP_UNFENCE ? job_unfence_node(j, &order, err) : job_fence_node(j, &order, err);
+        r = o->step >= STEP_UNFENCE ? job_unfence_node(j, &order, err) : job_fence_node(j, &order, err);
         if (r == FENCE_E_UNWANTED)
                 job_log(j, "nothing is left to do");
         if (r < 0)
@@ -133,7 +166,7 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
 static int run_task(Job *j, enum step step, const char *node, const StrList *storages, struct storaged_error *err)
 {
         AUTO(freep) Order *o = xcalloc(1, sizeof(*o));
-        JobSpec spec = { .name = step == STEP_UNFENCE ? "unfence" : "fence",
+        JobSpec spec = { .name = step >= STEP_UNFENCE ? "unfence" : "fence",
                          .id = node,
                          .has_task = true,
                          .is_sync = true,
@@ -228,26 +261,123 @@ int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, st
         return r;
 }
 
+/* Appends those of `storages` that can fence the node and admit it again, unless a takeover shuts its clients out anyway. */
+static int list_liftable(Job *j, const char *node, const StrList *storages, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList wanted = STRLIST_INIT, able = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+
+        VEC_EACH (id, storages) {
+                const StorageConfig *s = config_find(c->config, *id);
+
+                if (fencing_step_is_offered(s, "fence") && !type_has_op(s->type, SCHEMA_OP_FENCE))
+                        strlist_append(&wanted, *id);
+        }
+        /* A storage that gives no clear answer is tried, so that its failure raises the alarm. */
+        if (wanted.n > 0)
+                TRY(job_fencing_list_able(j, node, &wanted, &able, &able, err));
+        VEC_EACH (id, &able) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+                if (!ability_can_probe_undo(config_find(c->config, *id)) ||
+                    job_fencing_probe_undo(j, c->node, *id, &ignored) != -EPERM)
+                        strlist_append(ret, *id);
+        }
+        return job_check_stop(j, err);
+}
+
+void job_fence_before_takeover(Job *j, const char *node, const char *storage)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, liftable = STRLIST_INIT;
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *fenced = NULL;
+
+        /* A fence that has failed there has its alarm already. Each further volume would wait for it again. */
+        if (job_fenced_read(j, &fenced, &err) < 0 || (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage)))
+                return;
+        strlist_append(&storages, storage);
+        if (list_liftable(j, node, &storages, &liftable, &err) < 0 || liftable.n == 0)
+                return;
+        if (run_task(j, STEP_FENCE_TAKEOVER, node, &liftable, &err) < 0)
+                log_warning("node '%s' is not fenced from storage '%s', so the takeover relies on the administrator's "
+                            "word: %s",
+                            node, storage, err.text);
+        background_task_schedule(job_get_core(j), &auto_fence_background_task, POLL_USEC);
+}
+
+/* Fences a node that Proxmox VE's HA has declared dead, on the managed storages where it holds volumes. */
+static int fence_on_managed(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT, storages = STRLIST_INIT, liftable = STRLIST_INIT;
+
+        TRY(job_held_volumes(j, node, &held, err));
+        VEC_EACH (volid, &held) {
+                char id[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (volid_split(*volid, id, &volname, NULL) >= 0 && !strlist_has(&storages, id) &&
+                    TRY(job_managed_get(j, id, err)) > 0)
+                        strlist_append(&storages, id);
+        }
+        TRY(list_liftable(j, node, &storages, &liftable, err));
+        return liftable.n > 0 ? run_task(j, STEP_FENCE, node, &liftable, err) : 0;
+}
+
+static int take_step(Job *j, const FencingState *fencing_state, enum step step, const char *node,
+                     struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (step == STEP_FENCE && !fencing_state->options.follows_pve_ha)
+                return fence_on_managed(j, node, err);
+        /* Ask first, so that the fence stays a proof, and no task fails, for as long as the node is not ready. */
+        if (step == STEP_UNFENCE_RETURNED && job_return_ask(j, node, &why) < 0)
+                return error_set(err, why.code, "node '%s' stays fenced until it is rebooted, or this ends: %s", node,
+                                 why.text);
+        return run_task(j, step, node, NULL, err);
+}
+
+/* Tells the status of the storages which of them refuse this node. A fence that is about to end does not count. */
+static void note_own_fence(Core *c, const FencingState *fencing_state)
+{
+        json_object *fenced = fencing_state->fenced;
+        const char *boot = fencing_state_get_text(fencing_state, c->node, "boot");
+        const bool is_ending = fenced_is_automatic(fenced, c->node) && fenced_has_rebooted(fenced, c->node, boot);
+
+        if (!fenced_has(fenced, c->node))
+                fencing_module_state(c)->returned_usec = 0;
+        strlist_deinit(&c->fenced_storages);
+        for (size_t i = 0; !is_ending && c->config && i < c->config->n_storages; i++)
+                if (fenced_is_proven(fenced, c->node, c->config->storages[i]->id))
+                        strlist_append(&c->fenced_storages, c->config->storages[i]->id);
+}
+
 static int follow(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *status = NULL;
         Core *c = job_get_core(j);
         bool is_watching = false;
-        int r = job_fencing_state_load(j, &fencing_state, err);
+        int r = 0;
 
         (void) data;
-        if (r >= 0 && fencing_state.options.follows_pve_ha)
-                r = job_in_io_thread(j, read_status, &status, err);
-        if (r < 0 || fenced_has(fencing_state.fenced, c->node))
-                return r;
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        note_own_fence(c, &fencing_state);
+        if (fenced_has(fencing_state.fenced, c->node)) {
+                background_task_schedule(c, &auto_fence_background_task, USEC_PER_SEC);
+                return 0;
+        }
+        if (!membership_is_majority(c->members))
+                return 0;
+        if (follows_manager(c, &fencing_state))
+                TRY(job_in_io_thread(j, read_status, &status, err));
         for (size_t i = 0; r != -ECANCELED && i < fencing_state.nodes.n; i++) {
                 enum step step = judge(c, &fencing_state, status, fencing_state.nodes.items[i]);
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 is_watching |= step != STEP_NONE;
                 if (step >= STEP_FENCE && membership_is_majority(c->members) &&
-                    run_task(j, step, fencing_state.nodes.items[i], NULL, &why) < 0)
+                    take_step(j, &fencing_state, step, fencing_state.nodes.items[i], &why) < 0)
                         r = error_set(err, why.code, "%s", why.text);
         }
         if (r >= 0 && is_watching)
@@ -257,11 +387,11 @@ static int follow(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        const bool is_beside_pve = schema_is_beside_pve(c->schema) || pve_is_host(c);
-
         (void) e;
-        if (is_beside_pve && membership_is_cluster(c->members) && membership_is_majority(c->members))
+        if (membership_is_cluster(c->members) && membership_is_quorate(c->members)) {
+                background_task_reset_pause(c, &auto_fence_background_task);
                 background_task_schedule(c, &auto_fence_background_task, 0);
+        }
 }
 
 const BackgroundTask auto_fence_background_task = {
@@ -272,6 +402,6 @@ const BackgroundTask auto_fence_background_task = {
         .on_event = on_event,
         .run = follow,
         .retry_first_usec = POLL_USEC,
-        .retry_max_usec = 60 * USEC_PER_SEC,
+        .retry_max_usec = 15 * USEC_PER_SEC,
         .failure = "automatic fencing",
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Fences a lost node whose volumes guests are waiting for, and unfences the node when it has rebooted. This applies to
- * clusters that don't use storaged's own HA.
+ * Fences a lost node whose volumes guests are waiting for, and unfences the node when it is back. storaged's own HA
+ * does that by itself.
  */
 #include "core/job/background-task.h"
 
@@ -13,7 +13,9 @@
  */
 int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
 
-/* Fences the node that Proxmox VE's HA is about to recover, and ends automatic fences after a reboot. */
+/* Fences the node that Proxmox VE's HA is about to recover, and ends automatic fences. */
 extern const BackgroundTask auto_fence_background_task;
 /* The hook `fence_for_recovery`. */
 int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
+/* The hook `fence_before_takeover`. */
+void job_fence_before_takeover(Job *j, const char *node, const char *storage);

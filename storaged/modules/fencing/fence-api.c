@@ -11,6 +11,7 @@
 #include "core/nodes/nodes.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/fence-status.h"
+#include "modules/fencing/return.h"
 #include "modules/fencing/step.h"
 #include "core/module.h"
 #include "wire/json.h"
@@ -78,6 +79,12 @@ static const ParamSpec mode_params[] = {
         { 0 },
 };
 
+static int run_return(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        (void) r, (void) ret;
+        return job_return_end_old_guests(j, err);
+}
+
 static const ParamSpec unfence_params[] = {
         { .name = "force",
           .type = PARAM_BOOLEAN,
@@ -129,5 +136,8 @@ const Route fence_routes[] = {
         { "POST", "/nodes/{node}/fence-step", step_params, .permission = PERMIT_NODES,
           .description = "This node's part of fencing a node from one storage.",
           .job = { "fencestep", "{storage}", run_step } },
+        { "POST", "/nodes/{node}/fence-return", .permission = PERMIT_NODES,
+          .description = "Ends this fenced node's instances of the guests that were taken over.",
+          .job = { "fencereturn", "guests", run_return } },
         { 0 },
 };

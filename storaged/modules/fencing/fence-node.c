@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Fences a node from all shared storages, and unfences it. If one storage fails, the others are still fenced, and the
- * node counts as fenced for each storage that has proved the fence. A node is unfenced only after a reboot: its guests
- * and its page cache may hold writes for volumes that have a new owner by now.
+ * node counts as fenced for each storage that has proved the fence. A node is unfenced only after a reboot, or after it
+ * has ended the guests that were taken over (return.h): they may hold writes for volumes that have a new owner by now.
  */
 #include "modules/fencing/fence-node.h"
 
@@ -222,6 +222,8 @@ static int set_state(Job *j, FencingState *fencing_state, const char *node, cons
         TRY(job_fencing_state_save(j, fencing_state, err));
         /* Not every kind of cluster directory reports the change, and the checks of the fence have to begin. */
         background_task_schedule(job_get_core(j), &fencing_background_task, 0);
+        background_tasks_notify(job_get_core(j),
+                                &(BackgroundEvent) { WAKE_ON_FILE, .path = "priv/storaged/fencing/state.json" });
         return 0;
 }
 
@@ -273,6 +275,19 @@ static int break_tie(Job *j, const FencingState *fencing_state, struct storaged_
         return job_sleep(j, fencing_state->options.delay_s * USEC_PER_SEC, err);
 }
 
+/* Records the node's volumes, so that the node can tell after its return which of them were taken over. */
+static void note_held_volumes(Job *j, json_object *entry, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+
+        if (json_get(entry, "held") || job_held_volumes(j, node, &held, &ignored) < 0)
+                return;
+        JSON_SET(entry, J_VALUE("held", json_array()));
+        VEC_EACH (volid, &held)
+                json_array_append(json_get(entry, "held"), json_string(*volid));
+}
+
 static int begin_fence(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                        bool is_automatic, struct storaged_error *err)
 {
@@ -285,6 +300,8 @@ static int begin_fence(Job *j, FencingState *fencing_state, const char *node, co
              json_add_bool01(json_get(fencing_state->fenced, node), "automatic", is_automatic) < 0 ||
              json_add_bool01(json_get(fencing_state->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (is_automatic)
+                note_held_volumes(j, json_get(fencing_state->fenced, node), node);
         return job_fencing_state_save(j, fencing_state, err);
 }
 
@@ -318,7 +335,7 @@ static int filter_proven(const FencingState *fencing_state, const char *node, co
 
 enum fence_kind {
         FENCE_KIND_NEW,
-        FENCE_KIND_AUTOMATIC, /* a new fence that HA makes */
+        FENCE_KIND_AUTOMATIC, /* a new fence that storaged makes unasked */
         /*
          * A retry, which keeps the storages that are already verified as fenced, because takeovers of volumes may rely
          * on them.
@@ -670,6 +687,8 @@ static int run(Job *j, const FenceRequest *f, struct storaged_error *err)
         }
         if (f->work == FENCE_NODE_DUE)
                 return fence(j, &fencing_state, f->node, FENCE_KIND_DUE, err);
+        if (f->work == FENCE_NODE_LOST && !fenced_has(fencing_state.fenced, f->node))
+                return fence(j, &fencing_state, f->node, FENCE_KIND_AUTOMATIC, err);
         if (f->work < FENCE_NODE_UNDO)
                 return fence(j, &fencing_state, f->node,
                              f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
@@ -749,7 +768,7 @@ static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struc
                                      "node '%s' can't fence or unfence node '%s': another one has to"),
                                  c->node, order->node);
         r = order->is_wanted(j, order->node, order->data, err);
-        if (r > 0 && !membership_is_majority(c->members))
+        if (r > 0 && !order->needs_no_majority && !membership_is_majority(c->members))
                 return error_set(err, -EROFS, MSG(NODE_NOT_PART_MAJORITY, "node '%s' is not part of a majority"),
                                  c->node);
         if (r < 0)
@@ -771,6 +790,7 @@ static void record_limit(FencingState *fencing_state, const FenceOrder *order)
                 entry = JSON_OBJECT(J_VALUE("storages", json_empty_object()));
                 JSON_SET(fencing_state->fenced, J_VALUE(order->node, entry));
         }
+        JSON_SET(entry, J_UINT("time", clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
         VEC_EACH (storage, order->only)
                 alloc_check(json_push_unique(json_ensure(entry, "only", json_array), *storage) >= 0);
 }
@@ -794,6 +814,20 @@ int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
                      fenced_is_automatic(fencing_state.fenced, node) ? FENCE_KIND_AUTOMATIC : FENCE_KIND_NEW, err);
 }
 
+/* Withdraws the fence as a proof, lets the node end what was taken over until then, and else restores the proof. */
+static int confirm_return(Job *j, FencingState *fencing_state, const FenceOrder *order, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r;
+
+        TRY(begin_unfence(j, fencing_state, order->node, &storages, err));
+        r = order->confirm_return(j, order->node, err);
+        if (r < 0)
+                (void) fence(j, fencing_state, order->node, FENCE_KIND_AUTOMATIC, &ignored);
+        return r;
+}
+
 int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
@@ -801,7 +835,9 @@ int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err
 
         if (r != 0)
                 return r;
-        return fenced_is_automatic(fencing_state.fenced, order->node)
-                       ? unfence(j, &fencing_state, order->node, false, err)
-                       : FENCE_E_UNWANTED;
+        if (!fenced_is_automatic(fencing_state.fenced, order->node))
+                return FENCE_E_UNWANTED;
+        if (order->confirm_return)
+                TRY(confirm_return(j, &fencing_state, order, err));
+        return unfence(j, &fencing_state, order->node, false, err);
 }

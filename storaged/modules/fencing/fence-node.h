@@ -40,6 +40,12 @@ typedef struct FenceOrder {
         void *data;
         /* Optional: fences only these storages. A node that is fenced already stays fenced on its other storages. */
         const StrList *only;
+        bool needs_no_majority; /* the administrator has named the node as dead */
+        /*
+         * Optional, for unfencing a node that has not rebooted. Called when no takeover can rely on the fence any more.
+         * If it fails, the node is fenced again.
+         */
+        int (*confirm_return)(Job *j, const char *node, struct storaged_error *err);
 } FenceOrder;
 
 enum {
@@ -54,6 +60,6 @@ enum {
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err);
 /*
  * Unfences a node, but only if its fence was automatic. The callback `is_wanted` must verify that the node has rebooted
- * since the fence.
+ * since the fence, unless there is `confirm_return`.
  */
 int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err);

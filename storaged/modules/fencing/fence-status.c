@@ -13,7 +13,12 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/nodes/running.h"
+#include "core/record-kinds.h"
+#include "core/volume/held.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/fencing/return.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/inventory.h"
@@ -94,7 +99,8 @@ static void add_incomplete(Problems *list, const FencingState *fencing_state, co
                                                         "power it off, or remove the cause and run `pvesm fence %s`",
                                                         node),
                                              node),
-                      .alarm = { "fence-incomplete", .is_shared = true } };
+                      .alarm = { "fence-incomplete", .is_shared = true,
+                                 .is_immediate = str_eq(json_get_string(entry, "state"), "incomplete") } };
 
         if (has_returned(list->core, fencing_state, node, entry))
                 p.remedy = problem_text(list, "if it is repaired, run `pvesm unfence %s` on another node", node);
@@ -104,39 +110,18 @@ static void add_incomplete(Problems *list, const FencingState *fencing_state, co
                     node, find_failure(list, entry));
 }
 
-/*
- * Whether the fence on one storage also keeps the node off another one. A blocklist applies to a whole Ceph cluster.
- * The definitions don't show which cluster that is, as its monitors have many spellings, so any other one counts.
- */
-static bool fence_covers(const StorageConfig *fenced, const StorageConfig *other)
-{
-        const char *vg = storage_get_volume_group(fenced);
-
-        if (storage_get_traits(fenced)->cluster_id_length > 0 && storage_get_traits(other)->cluster_id_length > 0)
-                return true;
-        return (vg && str_eq(vg, storage_get_volume_group(other))) || storage_overlaps(fenced, other);
-}
-
-static bool is_cut_off_from(const Core *c, json_object *fenced, const char *node, const char *storage)
-{
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-
-                if (fenced_is_proven(fenced, node, s->id) && fence_covers(s, config_find(c->config, storage)))
-                        return true;
-        }
-        return fenced_is_proven(fenced, node, storage);
-}
-
-/* Returns the node's guests that have a disk on a storage that refuses the node, as a text. */
+/* Returns the node's guests that hold a disk on a storage that refuses the node, as a text. A stopped guest holds none. */
 static const char *list_cut_off_guests(Problems *list, const FencingState *fencing_state, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT, held = STRLIST_INIT;
+        AUTO_JSON *running = NULL;
         AUTO(freep) char *text = NULL;
 
         (void) job_read_configs(list->job, node, &guests, &ignored);
+        (void) job_held_volumes(list->job, node, &held, &ignored);
+        (void) job_record_read(list->job, &running_record_kind, node, &running, &ignored);
         INVENTORY_EACH (g, &guests) {
                 bool is_cut_off = false;
 
@@ -144,8 +129,10 @@ static const char *list_cut_off_guests(Problems *list, const FencingState *fenci
                         char storage[STORAGE_ID_MAX];
                         const char *volname;
 
-                        if (n->volid && disk_ref_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0)
-                                is_cut_off |= is_cut_off_from(list->core, fencing_state->fenced, node, storage);
+                        if (!n->volid || !disk_ref_is_current(n) || volid_split(n->volid, storage, &volname, NULL) < 0)
+                                continue;
+                        if (strlist_has(&held, n->volid) || running_has_name(json_get(running, "guests"), n->volid, true))
+                                is_cut_off |= return_is_cut_off(list->core, fencing_state->fenced, node, storage);
                 }
                 if (is_cut_off && !g->is_template)
                         strlist_append(&ids, g->id);
@@ -154,24 +141,24 @@ static const char *list_cut_off_guests(Problems *list, const FencingState *fenci
         return text ? problem_text(list, "%s", text) : NULL;
 }
 
-/* Reports a fence that storaged has made unasked, for a guest that Proxmox VE's HA has recovered. */
+/* Reports a fence that storaged has made unasked, for a guest that was taken over. */
 static void add_fenced_for_recovery(Problems *list, const FencingState *fencing_state, const char *node)
 {
         const char *guests = list_cut_off_guests(list, fencing_state, node);
         const Problem p = { "NODE_FENCED_FOR_RECOVERY", SEVERITY_ERROR, .member = node,
-                            .remedy = "reboot that node; storaged then unfences it",
-                            .alarm = { "node-fenced", .is_shared = true } };
+                            .remedy = "bring that node back; storaged then ends its old guests and unfences it. If that does not happen, reboot it",
+                            .alarm = { "node-fenced", .is_shared = true, .is_immediate = true } };
 
         if (guests)
                 problem_add(list, &p,
-                            MSG(FENCED_BECAUSE_HA_RECOVERED_GUEST_GUESTS,
-                                "node '%s' was fenced, because HA has recovered a guest that may still run there. "
-                                "These guests of that node lose their writes until you reboot it: %s"),
+                            MSG(FENCED_FOR_TAKEOVER_GUESTS,
+                                "node '%s' was fenced, because guests that may still run there are taken over. These "
+                                "guests of that node lose their writes until it is unfenced: %s"),
                             node, guests);
         else
                 problem_add(list, &p,
-                            MSG(FENCED_BECAUSE_HA_RECOVERED_GUEST, "node '%s' was fenced, because HA has recovered a "
-                                                                   "guest that may still run there: reboot that node"),
+                            MSG(FENCED_FOR_TAKEOVER,
+                                "node '%s' was fenced, because guests that may still run there are taken over"),
                             node);
 }
 
@@ -179,12 +166,14 @@ static void add_fenced(Problems *list, const FencingState *fencing_state, const 
 {
         bool is_back = has_returned(list->core, fencing_state, node, entry);
         Problem p = { is_back ? "NODE_STILL_FENCED" : "NODE_FENCED", .member = node,
-                      .alarm = { "node-fenced", .is_shared = true } };
+                      .alarm = { "node-fenced", .is_shared = true, .is_immediate = true } };
 
         if (str_eq(json_get_string(entry, "state"), "unfencing"))
                 p.remedy = problem_text(
                         list, PUBLIC_MSG(DO_UNFENCE_AGAIN, "`pvesm unfence %s` has not finished: repeat it", node),
                         node);
+        else if (strlist_has(&fencing_state->nodes, node) && fenced_is_automatic(fencing_state->fenced, node))
+                p.remedy = MSG(DO_BRING_NODE_BACK, "bring that node back, or reboot it; storaged then unfences it");
         else if (!strlist_has(&fencing_state->nodes, node))
                 p.remedy = problem_text(list,
                                         PUBLIC_MSG(DO_FORCE_UNFENCE,

@@ -57,7 +57,8 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
         }
         if (str_eq(key, "fence-with-pve-ha")) {
                 o->follows_pve_ha = str_eq(value, "1");
-                return o->follows_pve_ha || str_eq(value, "0") ? NULL : "0 or 1";
+                o->ignores_pve_ha = str_eq(value, "0");
+                return o->follows_pve_ha || o->ignores_pve_ha ? NULL : "0 or 1";
         }
         if (str_eq(key, "fence-delay"))
                 return take_seconds(value, 1, &o->delay_s) ? NULL : "1 to 3600 seconds";

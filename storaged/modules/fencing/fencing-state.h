@@ -9,7 +9,9 @@
 #define FENCING_STATE_KEY_SIZE 24
 
 typedef struct FencingOptions {
-        bool is_automatic, follows_pve_ha;
+        bool is_automatic;
+        /* Whether a node that Proxmox VE's HA declares dead is fenced on all storages, or on none. The default is between. */
+        bool follows_pve_ha, ignores_pve_ha;
         unsigned delay_s, watchdog_s;
         char watchdog[32];
         char error[256]; /* why cluster.cfg is ignored, or "" */

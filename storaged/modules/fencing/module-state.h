@@ -9,6 +9,7 @@ typedef struct FencingModuleState {
         /* Owned by ability.c: {STORAGE: why it can't fence, or "" if it can}, as this node has last found. Or NULL. */
         json_object *obstacles;
         StrList silent_nodes; /* owned by silent-nodes.c */
+        uint64_t returned_usec; /* when this node was first asked to end its old guests since its fence; or 0 */
 } FencingModuleState;
 
 FencingModuleState *fencing_module_state(const Core *c);

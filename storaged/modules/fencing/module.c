@@ -59,6 +59,7 @@ const Module fencing_module = {
                 .add_evidence = watchdog_add_evidence,
                 .load_fenced_nodes = load_fenced_nodes,
                 .fence_for_recovery = job_fence_for_recovery,
+                .fence_before_takeover = job_fence_before_takeover,
         },
         .open = fencing_open,
         .close = fencing_close,

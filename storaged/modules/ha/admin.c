@@ -87,11 +87,11 @@ static int adopt(Job *j, const HaEdit *edit, StrList *warnings, char **ret_xml, 
                 return error_oom(err);
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
-                return job_ha_adopt(j, resource, warnings, ret_xml, err);
+                return job_ha_adopt(j, resource, true, warnings, ret_xml, err);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
         TRY(job_ha_check_setup(j, what, err));
         TRY(job_fencing_check_undo(j, what, err));
-        return job_ha_adopt(j, resource, warnings, ret_xml, err);
+        return job_ha_adopt(j, resource, edit->accepts_softdog, warnings, ret_xml, err);
 }
 
 static bool may_be_running(enum ha_state state)

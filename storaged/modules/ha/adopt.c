@@ -15,6 +15,7 @@
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/lasting-locks.h"
 #include "modules/ha/runner.h"
+#include "modules/ha/setup.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -172,7 +173,7 @@ static void warn_of_lock(const HaSection *resource, const Answers *answers, StrL
         }
 }
 
-int job_ha_adopt(Job *j, const HaSection *resource, StrList *warnings, char **ret_xml, struct storaged_error *err)
+int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrList *warnings, char **ret_xml, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
         AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
@@ -185,6 +186,8 @@ int job_ha_adopt(Job *j, const HaSection *resource, StrList *warnings, char **re
                         strlist_append(&online, m->name);
         TRY(ask(j, resource, &online, true, &checked, err));
         TRY(choose(resource, &checked, &chosen, err));
+        if (!accepts_softdog)
+                TRY(job_ha_check_softdog(j, resource->id, json_get(chosen->data, "storages"), err));
         warn_of_lock(resource, &checked, warnings);
         strlist_append(&home, chosen->node);
         if (resource->type == HA_TYPE_VM && ret_xml)

@@ -136,7 +136,8 @@ static int run_edit(Job *j, const Request *r, json_object **ret, struct storaged
                         .digest = request_get(r, "digest"),
                         .pairs = pairs,
                         .unset = request_get(r, "delete"),
-                        .purges = params_get_bool(&r->params, "purge", true) };
+                        .purges = params_get_bool(&r->params, "purge", true),
+                        .accepts_softdog = params_get_bool(&r->params, "accept-softdog", false) };
 
         if (str_eq(r->route->method, "POST"))
                 edit.kind = HA_EDIT_ADD;
@@ -290,6 +291,9 @@ static const ParamSpec resource_list[] = { TYPE(0, "vm", "ct", "unit"), { 0 } };
 static const ParamSpec resource_add[] = {
         ID("sid", "vm:ID or unit:NAME; the default type is vm. The ID may be any name of libvirt."),
         RESOURCE_KEYS,
+        { .name = "accept-softdog",
+          .type = PARAM_BOOLEAN,
+          .description = "Add it although only softdog would keep a lost node from its disks." },
         DRY_RUN,
         WARN,
         { 0 }

@@ -13,6 +13,8 @@
 #include "core/nodes/fenced.h"
 #include "core/nodes/releases.h"
 #include "core/storage/definition.h"
+#include "modules/fencing/ability.h"
+#include "modules/fencing/power.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/ha/lasting-locks.h"
@@ -44,6 +46,7 @@ int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
 
         TRY(job_fencing_state_load(j, &fencing_state, err));
         JSON_SET(o, J_BOOL01("pve", pve_is_host(c)), J_BOOL01("pacemaker", has_pacemaker(c)),
+                 J_BOOL01("softdog", exists(c, "/sys/module/softdog")),
                  J_BOOL01("watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))),
                  J_BOOL01("watchdog",
                           fencing_state.options.watchdog[0] == '/' && exists(c, fencing_state.options.watchdog)));
@@ -155,6 +158,38 @@ int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
         if (hazards.n == 0)
                 return check_returned_nodes(job_get_core(j), &v, what, err);
         return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);
+}
+
+int job_ha_check_softdog(Job *j, const char *id, json_object *storages, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList wanted = STRLIST_INIT, able = STRLIST_INIT, switched = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const char *weak_node = NULL;
+
+        (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/ha/setup" }, &answers, &ignored);
+        TRY(job_power_list_nodes(j, &switched, err));
+        VEC_EACH (a, &answers)
+                if (json_get_bool(a->data, "softdog", false) && !strlist_has(&switched, a->node))
+                        weak_node = a->node;
+        if (!weak_node)
+                return 0;
+        JSON_EACH (storage, storages)
+                strlist_append(&wanted, json_object_get_string(storage));
+        /* A key that is still missing is registered soon, and a storage that does not answer may be able to fence. */
+        if (TRY(job_fencing_list_able(j, NULL, &wanted, &able, &able, err)) == ABILITY_E_KEY_MISSING)
+                return 0;
+        VEC_EACH (storage, &wanted)
+                if (!strlist_has(&able, *storage))
+                        return error_set_param(
+                                err, -EBUSY, "accept-softdog",
+                                MSG(SOFTDOG_IS_ONLY_PROOF,
+                                    "can't add %s: storage '%s' can't fence, so only softdog would stop node '%s', and "
+                                    "softdog can hang with the kernel. A disk could then get two writers. Use a "
+                                    "hardware watchdog or `pvesm fence-device add`, or accept that with "
+                                    "--accept-softdog"),
+                                id, *storage, weak_node);
+        return 0;
 }
 
 static bool is_withdrawn(const StorageConfig *now, const StorageConfig *next)

@@ -519,7 +519,7 @@ static int check_interrupted_merge(Job *j, const VolumeRecords *v, struct storag
         const Core *c = job_get_core(j);
         const bool is_own = str_eq(v->move_state.node, c->node);
         const bool may_be_running = v->move_state.state == MOVE_PHASE_MERGING && is_own &&
-                                    v->move_state.is_of_this_boot && lease_holds(&v->lease, c->node);
+                                    v->move_state.is_of_this_boot && volume_is_held_by(v, c->node);
 
         if (!volume_move_phase_is_of_merge(v->move_state.state) || may_be_running)
                 return error_set_param(err, -ENOENT, "volume",

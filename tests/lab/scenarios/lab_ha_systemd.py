@@ -94,8 +94,8 @@ class Systemd(HaWords, LabCase):
         self.put("cluster.cfg", "fencing: auto\nwatchdog: /dev/watchdog1\nwatchdog-timeout: 40\n")
         self.must(3, "pvesm alloc filer 100 '' 4M && pvesm alloc filer 101 '' 4M && virsh define /dev/stdin", stdin=DOMAIN.encode(), timeout=SLOW)
         self.must(1, "ha-manager groupadd home --nodes n3:2,n2:1", timeout=SLOW)
-        self.until(1, "ha-manager add unit:db.service --group home --volumes filer:100/vm-100-disk-0.raw")
-        self.until(1, "ha-manager add vm:slow --group home")
+        self.until(1, "ha-manager add unit:db.service --accept-softdog --group home --volumes filer:100/vm-100-disk-0.raw")
+        self.until(1, "ha-manager add vm:slow --accept-softdog --group home")
         self.wait_guests(3)
         for n in ALL:
             self.until(n, f"[ $(systemctl show -P NFileDescriptorStore storaged-guard) = {int(n == 3)} ]")

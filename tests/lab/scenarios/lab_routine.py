@@ -186,7 +186,7 @@ class Routine(HaWords, LabCase):
         self.must(FIRST, "cat > /etc/pve/cluster.cfg", stdin=b"fencing: auto\nwatchdog: /dev/watchdog1\n")
         self.until(FIRST, "ha-manager groupadd home --nodes n3:2,n2:1")
         for name, volume in zip(GUESTS, (RAW, THIN), strict=True):
-            self.until(FIRST, f"ha-manager add unit:{name}.service --group home --volumes ibm:{volume}")
+            self.until(FIRST, f"ha-manager add unit:{name}.service --accept-softdog --group home --volumes ibm:{volume}")
         self.wait_well()
         self.refused(2, f"pvesm activate ibm:{RAW}", "n3")
         cluster.on_all(ALL, lambda n: self.must(n, "sync"))

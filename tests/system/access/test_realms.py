@@ -46,7 +46,7 @@ class Realms(LoginTest):
             self.assertEqual(self.d.request("POST", "/access/domains", {**OFFICE, "realm": name, **given}).status, 200)
             realm = self.d.get("/access/domains/" + name)
             self.assertEqual((realm.get("mode"), realm.get("verify")), (mode, verify), name)
-        unsafe = [row["message"].split("'")[1] for row in self.d.get("/cluster/doctor") if row["code"] == "REALM_UNSAFE"]
+        unsafe = [row["object"] for row in self.d.get("/cluster/doctor") if row["code"] == "REALM_UNSAFE"]
         self.assertEqual(sorted(unsafe), ["old", "plain", "trusting"])
 
     def test_ignored_lines_are_logged(self):

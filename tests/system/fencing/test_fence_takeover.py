@@ -110,7 +110,7 @@ class BesideProxmox(FenceCase):
             Path(n.root, "usr/bin/pveversion").touch()
         return super().start_all(*args, env=env)
 
-    def test_the_node_that_its_ha_recovers_is_fenced_until_it_has_rebooted(self):
+    def test_the_node_that_its_ha_recovers_is_fenced_until_it_is_back(self):
         status = Path(self.n1.pve, "ha/manager_status")
         status.parent.mkdir(exist_ok=True)
         status.write_text(json.dumps({"node_status": {"n2": "fence", "n3": "unknown"}}))
@@ -122,10 +122,8 @@ class BesideProxmox(FenceCase):
         self.assertEqual([self.node_state(n.name)["state"] for n in self.nodes], ["unfenced"] * 3)
         status.write_text(json.dumps({"node_status": {"n2": "fence", "n3": "fence"}}))
         wait_until(lambda: self.node_state()["state"] == "fenced", "n3 is fenced", 60)
+        wait_until(lambda: "node-fenced" in self.n2.d.pvesm("alarm", "list").out, "the alarm is raised at once", 15)
         self.n3.start_network()
-        self.wait_reachable(self.n3)
-        self.assertEqual(self.writers(), ["n1", "n2"])
-        self.reboot(self.n3)
         wait_until(lambda: self.node_state()["state"] == "unfenced", "n3 is unfenced", 60)
         self.assertEqual(self.writers(), ["n1", "n2", "n3"])
 

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 from tests.lib.base.harness import main, needs_program, wait_until
-from tests.lib.guests.qemuguest import write_conf
+from tests.lib.guests.qemuguest import QemuGuest, write_conf
 from tests.lib.ha.fencecase import FenceCase
 from tests.lib.proxmox import pveha
 from tests.lib.proxmox.pveplugin import manage
@@ -155,13 +155,45 @@ class Alarm(LostHolder):
             f.writelines(f"\n{head}\n\t{line}\n\tdisable 1\n" for head, line in storages.items())
         for vmid, storage in enumerate(["pool", "files", "twin", "apart", "plain"], 100):
             write_conf(self.n1.pve, vmid, f"virtio0: {storage}:vm-{vmid}-disk-0\n", "n3")
+        write_conf(self.n1.pve, 110, "virtio0: pool:vm-110-disk-0\n", "n3")  # it is stopped
         self.cut_off_n3()
+        for vmid, storage in enumerate(["pool", "files", "twin", "apart"], 100):
+            lease = Path(self.n1.pve, f"priv/storaged/leases/{storage}/vm-{vmid}-disk-0")
+            lease.parent.mkdir(parents=True, exist_ok=True)
+            lease.write_text(json.dumps({"volume": f"{storage}:vm-{vmid}-disk-0", "node": "n3", "since": 1, "generation": 1}))
         rows = {storage: {"fenced": 1, "method": "test", "proof": "test"} for storage in ("pool", "group")}
         record = Path(self.n1.pve, "priv/storaged/fencing/state.json")
         record.parent.mkdir(exist_ok=True)
         record.write_text(json.dumps({"version": 1, "nodes": {"n3": {"state": "fenced", "only": list(rows), "storages": rows}}}))
         alarm = wait_until(lambda: self.problems(self.n1).get("NODE_FENCED_FOR_RECOVERY"), "the alarm", 60)
         self.assertEqual(sorted(alarm.split(": ")[-1].split(", ")), ["100", "101", "102"])
+
+
+class Return(LostHolder):
+    def fence_n3_for_ha(self):
+        for n in self.nodes:
+            self.hook(on=n)
+        self.configure("fence-with-pve-ha: 1\n")
+        self.cut_off_n3()
+        status = Path(self.n1.pve, "ha/manager_status")
+        status.parent.mkdir(exist_ok=True)
+        status.write_text(json.dumps({"node_status": {"n3": "fence"}}))
+        wait_until(self.is_n3_fenced, "n3 is fenced", 60)
+
+    def is_n3_fenced(self):
+        return any(row["storage"] == "sx" and row["fenced"] for row in self.node_state()["storages"]) and self.node_state()["state"] != "fencing"
+
+    def test_only_the_guest_that_was_taken_over_is_ended(self):
+        volumes = self.add_guest(100), self.add_guest(101)
+        taken, kept = (QemuGuest(self, self.n3.d, vmid, [self.n3.d.path(volume)]) for vmid, volume in enumerate(volumes, 100))
+        self.fence_n3_for_ha()
+        pveha.move_config(self.n1.pve, 100, "n3", "n1")
+        wait_until(lambda: self.start(volumes[0]).rc == 0, "n1 takes the volume over", 60, 1)
+        self.n1.d.pvesm("deactivate", volumes[0])
+        self.n3.start_network()
+        wait_until(lambda: self.node_state()["state"] == "unfenced", "n3 is unfenced", 90)
+        self.assertEqual((taken.process.poll(), kept.state()), (-9, "running"))
+        self.assertEqual(self.writers(), ["n1", "n2", "n3"])
 
 
 class WithoutMajority(LostHolder):
@@ -186,7 +218,7 @@ class WithoutMajority(LostHolder):
 
 @needs_program("mmdebstrap")
 class OnCeph(LostHolder):
-    def test_an_unarmed_node_is_fenced_on_the_guests_storages_until_it_has_rebooted(self):
+    def test_an_unarmed_node_is_fenced_on_the_guests_storages_until_it_is_back(self):
         lab = start_beside_nodes(self)
         self.n1.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, "--keyring", lab.share + "/ceph/keyring")
         manage(self.n1.pve, "kube")
@@ -199,11 +231,8 @@ class OnCeph(LostHolder):
 
         self.assertEqual(self.start(volume).rc, 0)
         self.assertEqual([row["storage"] for row in self.node_state()["storages"]], ["kube"])
-        self.assertRegex(self.problems(self.n2)["NODE_FENCED_FOR_RECOVERY"], "until you reboot it: 101$")
+        self.assertRegex(self.problems(self.n2)["NODE_FENCED_FOR_RECOVERY"], "until it is unfenced: 101$")
         self.n3.start_network()
-        self.wait_reachable(self.n3)
-        self.assertEqual((self.writers("kube"), self.writers("sx")), (["n1", "n2"], ["n1", "n2", "n3"]))
-        self.reboot(self.n3)
         wait_until(lambda: self.node_state()["state"] == "unfenced", "n3 is unfenced", 60)
         wait_until(lambda: self.writers("kube") == ["n1", "n2", "n3"], "n3 writes again", 60, 1)
 

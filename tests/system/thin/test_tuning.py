@@ -132,13 +132,13 @@ class Qemu(TuningCase):
         self.assertEqual(self.caches(guest, own), [PARTIAL])
         self.assertEqual(self.loaded(lambda at: guest.qmp("human-monitor-command", command_line=f'qemu-io other "read -q {at} 4k"'), other), [FULL])
 
-    def test_a_layer_beyond_the_memory_limit_gets_the_default_cache(self):
+    def test_a_layer_beyond_the_memory_limit_gets_a_small_cache_of_whole_tables(self):
         top = self.disk()
         guest = self.with_drive(top)
         fingerprint = guest.tune(top)["fingerprint"]
         guest.qmp("block_resize", device="top", size=33 << 40)
         self.assertEqual(guest.tune(top, fingerprint)["uncached"], 1)
-        self.assertEqual(self.caches(guest, top), [PARTIAL])
+        self.assertEqual(self.caches(guest, top), [FULL])
 
     def test_large_clusters_need_less_memory(self):
         top = self.huge_disk()
@@ -207,7 +207,7 @@ class Libvirt(TuningCase):
         path, gibs = self.d.path(volid), iter(range(1, 100))
         run("qemu-io", *(f"-cwrite -q {gib}G 4k" for gib in range(1, 100)), path)
         self.start(f"<disk type='file'><driver type='qcow2'/><source file='{path}'/><target dev='vda'/></disk>")
-        pid = self.d.get("/nodes/n1/guests")[0]["pid"]
+        pid = int(pathlib.Path(self.libvirtd.top, "run/libvirt/qemu/g.pid").read_text("ascii"))
         self.assertLess(loaded(), 32 << 10)
         self.d.pvesm("activate", volid)
         wait_until(lambda: loaded() >= 64 << 10, "QEMU loads whole tables", 60, 1)

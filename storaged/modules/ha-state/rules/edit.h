@@ -15,6 +15,7 @@ typedef struct HaEdit {
         size_t n_pairs;
         const char *unset; /* keys to delete, separated by commas; or NULL */
         bool purges;       /* removing a resource also removes it from the rules */
+        bool accepts_softdog; /* a new resource may rely on softdog alone */
 } HaEdit;
 
 extern const char *const ha_file_nouns[HA_FILE_MAX]; /* each file's noun in Proxmox VE's errors, which clients match */

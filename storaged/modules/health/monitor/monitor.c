@@ -95,6 +95,8 @@ int monitor_check(const Core *c, struct storaged_error *err)
                                    MSG(MONITORING_NEEDS_RUNNING_STORAGED, "monitoring needs a running storaged"));
 }
 
+#define FENCES_FILE "priv/storaged/fencing/state.json"
+
 static void on_members(Monitor *m)
 {
         events_report_members(m);
@@ -118,7 +120,7 @@ static void on_file(Monitor *m, const char *name)
         const bool is_ha_file = name && (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/"));
         if (is_ha_file && ha_is_used(m->core))
                 rounds_request(m);
-        if (str_eq(name, NOTIFY_FILE))
+        if (str_eq(name, NOTIFY_FILE) || str_eq(name, FENCES_FILE))
                 rounds_request(m);
         if (str_eq(name, ALARMS_FILE))
                 alarms_request_reading(m);
@@ -170,7 +172,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
 const BackgroundTask monitor_background_task = {
         .wake_on = WAKE_ON_CONFIG | WAKE_ON_MEMBERS | WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
-        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, ALARMS_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
+        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, ALARMS_FILE, FENCES_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
                                "priv/storaged/leases/*"),
         .on_event = on_event,
 };
