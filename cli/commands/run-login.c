@@ -119,7 +119,8 @@ int run_tfa_delete(Cli *c)
         r = get_factors(c, &a);
         if (r != 0)
                 return r;
-        for (size_t i = 0; i < count(a.data); i++) {
+        /* The recovery keys are listed last. They go first, because they vanish with the last authenticator. */
+        for (size_t i = count(a.data); i-- > 0;) {
                 r = set(c, "id", json_get_string(json_object_array_get_idx(a.data, i), "id") ?: "");
                 if (r != 0)
                         return r;

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <poll.h>
 
+#include "base/blockdev.h"
 #include "base/clock.h"
 #include "base/proc.h"
 #include "base/try.h"
@@ -456,7 +457,6 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
         Disk d;
         int r = luns_path(self, vol, snap, path, sizeof(path), err);
 
-        (void) mode;
         wait_for_volume(self, vol);
         if (r < 0)
                 return r;
@@ -467,6 +467,9 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
                         err, -ENOENT,
                         MSG(UDEV_HAS_NOT_CREATED, "udev has not created %s; run `udevadm settle` and try again"),
                         d.link);
+        /* The daemon keeps a map read-only while another node has the lease. After a failure, QEMU reports it. */
+        if (mode != STORAGED_ACTIVATION_READ_ONLY && str_skip(d.block, "dm-"))
+                (void) blockdev_set_read_only(d.link, false);
         r = luns_make_link(self, &d);
         return r < 0 ? error_set(err, r, MSG(CANNOT_CREATE, "can't create %s: %s"), path, strerror(-r)) : 0;
 }

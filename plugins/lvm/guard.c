@@ -417,8 +417,8 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
                     MSG(RUN_VG_GUARD_LIMIT_DISKS_OWN,
                         "run `pvesm vg guard` to limit it to the disks of its own volume groups"),
                     MSG(LVM_NODE_SCANS_EVERY_DISK,
-                        "LVM on this node scans every disk: if a guest uses a whole LUN as a physical volume, this "
-                        "node would activate the guest's volume group at boot"));
+                        "LVM on this node scans every disk: if a guest uses a whole LUN as a physical volume, LVM's "
+                        "commands on this node see the guest's volume group"));
         return 0;
 }
 

@@ -23,6 +23,7 @@ use Storaged::Snapshots;
 use Storaged::Status;
 use Storaged::Switch qw(is_managed);
 use Storaged::Volumes;
+use Storaged::WholeLuns;
 
 # The documented methods that the plugin takes over. Each has the module with its function, the position of the storage's
 # id among its arguments, and whether storaged may need the storage's lock for it.
@@ -147,6 +148,7 @@ sub build {
 
     %methods = (%methods, rbd_methods($builtin)) if $type eq 'rbd';
     %methods = (%methods, dir_methods($builtin)) if $type eq 'dir' && $is_served;
+    %methods = (%methods, Storaged::WholeLuns::methods($builtin)) if $type eq 'iscsi';
     add_property_methods(\%methods, $type, $builtin);
     *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
     @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);

@@ -70,7 +70,8 @@ static enum step judge_fenced(const Core *c, const FencingState *fencing_state, 
         if (fenced_has_rebooted(fencing_state->fenced, node, fencing_state_get_text(fencing_state, node, "boot")))
                 return STEP_UNFENCE;
         /* After a fence without a majority, the node may have had a quorum of its own, and have changed leases. */
-        return json_get_bool(json_get(fencing_state->fenced, node), "alone", false) ? STEP_WATCH : STEP_UNFENCE_RETURNED;
+        return json_get_bool(json_get(fencing_state->fenced, node), "alone", false) ? STEP_WATCH
+                                                                                    : STEP_UNFENCE_RETURNED;
 }
 
 static enum step judge(const Core *c, const FencingState *fencing_state, json_object *status, const char *node)
@@ -145,10 +146,14 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
                 [STEP_FENCE_UNARMED] = "had no armed watchdog, and Proxmox VE's HA has recovered a guest from it",
                 [STEP_FENCE_TAKEOVER] = "is offline, and one of its volumes is being taken over",
                 [STEP_UNFENCE] = "has rebooted",
-                [STEP_UNFENCE_RETURNED] = "has returned, and has ended its instances of the guests that were taken over",
+                [STEP_UNFENCE_RETURNED] =
+                        "has returned, and has ended its instances of the guests that were taken over",
         };
         Order *o = data;
-        const FenceOrder order = { o->node, is_wanted, o, o->storages.n > 0 ? &o->storages : NULL,
+        const FenceOrder order = { o->node,
+                                   is_wanted,
+                                   o,
+                                   o->storages.n > 0 ? &o->storages : NULL,
                                    .needs_no_majority = o->step == STEP_FENCE_TAKEOVER,
                                    .confirm_return = o->step == STEP_UNFENCE_RETURNED ? job_return_ask : NULL };
         int r;
@@ -261,7 +266,8 @@ int job_fence_for_recovery(Job *j, const char *node, const StrList *storages, st
         return r;
 }
 
-/* Appends those of `storages` that can fence the node and admit it again, unless a takeover shuts its clients out anyway. */
+/* Appends those of `storages` that can fence the node and admit it again, unless a takeover shuts its clients out
+ * anyway. */
 static int list_liftable(Job *j, const char *node, const StrList *storages, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList wanted = STRLIST_INIT, able = STRLIST_INIT;
@@ -293,7 +299,8 @@ void job_fence_before_takeover(Job *j, const char *node, const char *storage)
         AUTO_JSON *fenced = NULL;
 
         /* A fence that has failed there has its alarm already. Each further volume would wait for it again. */
-        if (job_fenced_read(j, &fenced, &err) < 0 || (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage)))
+        if (job_fenced_read(j, &fenced, &err) < 0 ||
+            (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage)))
                 return;
         strlist_append(&storages, storage);
         if (list_liftable(j, node, &storages, &liftable, &err) < 0 || liftable.n == 0)

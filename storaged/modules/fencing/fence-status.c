@@ -110,7 +110,8 @@ static void add_incomplete(Problems *list, const FencingState *fencing_state, co
                     node, find_failure(list, entry));
 }
 
-/* Returns the node's guests that hold a disk on a storage that refuses the node, as a text. A stopped guest holds none. */
+/* Returns the node's guests that hold a disk on a storage that refuses the node, as a text. A stopped guest holds none.
+ */
 static const char *list_cut_off_guests(Problems *list, const FencingState *fencing_state, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -131,7 +132,8 @@ static const char *list_cut_off_guests(Problems *list, const FencingState *fenci
 
                         if (!n->volid || !disk_ref_is_current(n) || volid_split(n->volid, storage, &volname, NULL) < 0)
                                 continue;
-                        if (strlist_has(&held, n->volid) || running_has_name(json_get(running, "guests"), n->volid, true))
+                        if (strlist_has(&held, n->volid) ||
+                            running_has_name(json_get(running, "guests"), n->volid, true))
                                 is_cut_off |= return_is_cut_off(list->core, fencing_state->fenced, node, storage);
                 }
                 if (is_cut_off && !g->is_template)
@@ -146,7 +148,8 @@ static void add_fenced_for_recovery(Problems *list, const FencingState *fencing_
 {
         const char *guests = list_cut_off_guests(list, fencing_state, node);
         const Problem p = { "NODE_FENCED_FOR_RECOVERY", SEVERITY_ERROR, .member = node,
-                            .remedy = "bring that node back; storaged then ends its old guests and unfences it. If that does not happen, reboot it",
+                            .remedy = "bring that node back; storaged then ends its old guests and unfences it. If "
+                                      "that does not happen, reboot it",
                             .alarm = { "node-fenced", .is_shared = true, .is_immediate = true } };
 
         if (guests)

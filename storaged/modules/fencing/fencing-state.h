@@ -10,7 +10,8 @@
 
 typedef struct FencingOptions {
         bool is_automatic;
-        /* Whether a node that Proxmox VE's HA declares dead is fenced on all storages, or on none. The default is between. */
+        /* Whether a node that Proxmox VE's HA declares dead is fenced on all storages, or on none. The default is
+         * between. */
         bool follows_pve_ha, ignores_pve_ha;
         unsigned delay_s, watchdog_s;
         char watchdog[32];

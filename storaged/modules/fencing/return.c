@@ -186,7 +186,8 @@ static int check_no_old_task(Core *c, struct storaged_error *err)
         if (state->returned_usec == 0)
                 state->returned_usec = now_usec();
         if (task_store_count_running(c->tasks, state->returned_usec) > 0)
-                return error_set(err, -EBUSY, "it still runs a task from before its return; see `pvesm task list` there");
+                return error_set(err, -EBUSY,
+                                 "it still runs a task from before its return; see `pvesm task list` there");
         return 0;
 }
 

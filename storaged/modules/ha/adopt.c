@@ -173,7 +173,8 @@ static void warn_of_lock(const HaSection *resource, const Answers *answers, StrL
         }
 }
 
-int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrList *warnings, char **ret_xml, struct storaged_error *err)
+int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrList *warnings, char **ret_xml,
+                 struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
         AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };

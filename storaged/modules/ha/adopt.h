@@ -9,7 +9,8 @@
  * -ENOENT if no node has the guest, and -EINVAL if the guest can't fail over. Don't hold HA_LOCK, because this waits
  * for libvirt. If `ret_xml` is NULL, the guest is only checked.
  */
-int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrList *warnings, char **ret_xml, struct storaged_error *err);
+int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrList *warnings, char **ret_xml,
+                 struct storaged_error *err);
 
 /* A request to adopt a guest on one node. `domain` and `volumes` may be NULL. */
 typedef struct HaAdoption {

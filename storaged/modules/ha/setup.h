@@ -20,5 +20,6 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err);
 int ha_check_host(const Core *c, struct storaged_error *err);
 /* Returns -EBUSY if the fencing mode would have no effect, because HA keeps the watchdogs armed. */
 int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err);
-/* Refuses to add the resource `id` if softdog would be the only proof that a node can't write to one of its storages. */
+/* Refuses to add the resource `id` if softdog would be the only proof that a node can't write to one of its storages.
+ */
 int job_ha_check_softdog(Job *j, const char *id, json_object *storages, struct storaged_error *err);

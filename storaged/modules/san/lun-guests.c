@@ -51,6 +51,15 @@ static bool is_affected(const Guest *g, const DiskRef *n, json_object *lun, enum
                wwid_is_same(path, wwid);
 }
 
+bool lun_is_of_guest(json_object *lun, const Inventory *guests)
+{
+        INVENTORY_EACH (g, guests)
+                GUEST_EACH_DISK_REF (n, g)
+                        if (is_affected(g, n, lun, LUN_TAKEN))
+                                return true;
+        return false;
+}
+
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err)
 {
         const InventoryQuery query = { INVENTORY_ALL, .trusts_configs = change != LUN_TAKEN };

@@ -5,6 +5,7 @@
  * it needs the LUN.
  */
 #include "core/job/job.h"
+#include "modules/guest/inventory.h"
 
 enum lun_change {
         LUN_TAKEN,         /* the LUN is overwritten or removed */
@@ -14,3 +15,5 @@ enum lun_change {
 
 /* Fails with -EBUSY if the change would take a disk from a guest. `lun` is a row of job_luns(), or NULL. */
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err);
+/* Whether one of these guests has the LUN as a disk. */
+bool lun_is_of_guest(json_object *lun, const Inventory *guests);

@@ -10,6 +10,7 @@
 #include "modules/san/lun-job.h"
 #include "modules/san/lun-outage.h"
 #include "modules/san/lun-parked.h"
+#include "modules/san/lun-protect.h"
 #include "modules/san/lun.h"
 #include "modules/san/module-state.h"
 #include "modules/san/multipath-config.h"
@@ -86,7 +87,7 @@ const Module san_module = {
         .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
-                                                    &lun_parked_background_task, &lun_outage_background_task, &lun_remove_background_task,
+                                                    &lun_parked_background_task, &lun_outage_background_task, &lun_protect_background_task, &lun_remove_background_task,
                                                     &vg_pvmove_background_task, &vg_stray_background_task,
                                                     &vg_writers_background_task),
         .records = san_record_kinds,

@@ -62,6 +62,23 @@ const RecordKind stray_devices_record_kind = {
         FATE(DROPPED, REPLACED),
 };
 
+const RecordKind guest_lun_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "guest-luns/*",
+        ABOUT("0.7.0",
+              "Says that a guest has the LUN with this WWID as a disk. udev's rules look for it, also at boot."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind read_only_lun_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "read-only-luns/*",
+        ABOUT("0.7.0", "Says that storaged has made the LUN's map read-only, because another node has its lease."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
 const RecordKind stray_extents_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "vg-stray/*.json",
@@ -116,14 +133,8 @@ const RecordKind lvm_devices_record_kind = {
 };
 
 const RecordKind *const san_record_kinds[] = {
-        &setup_record_kind,
-        &lun_removal_record_kind,
-        &stray_devices_record_kind,
-        &stray_extents_record_kind,
-        &array_warnings_record_kind,
-        &activation_skip_record_kind,
-        &multipath_applied_record_kind,
-        &multipath_wwids_record_kind,
-        &lvm_devices_record_kind,
-        NULL,
+        &setup_record_kind,           &lun_removal_record_kind,     &stray_devices_record_kind,
+        &guest_lun_record_kind,       &read_only_lun_record_kind,   &stray_extents_record_kind,
+        &array_warnings_record_kind,  &activation_skip_record_kind, &multipath_applied_record_kind,
+        &multipath_wwids_record_kind, &lvm_devices_record_kind,     NULL,
 };

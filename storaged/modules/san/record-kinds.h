@@ -15,3 +15,5 @@ extern const RecordKind lvm_devices_record_kind;
 
 /* Lists all of these kinds, and ends with NULL. */
 extern const RecordKind *const san_record_kinds[];
+extern const RecordKind guest_lun_record_kind;
+extern const RecordKind read_only_lun_record_kind;

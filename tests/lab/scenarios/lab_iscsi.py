@@ -323,8 +323,8 @@ class Cluster(IscsiCase):
     UP = ("--nodes", "3", "--luns", "0", "--lock", "dlm", "--storaged")
 
     def test_story(self):
-        self.steps(self.every_node_is_checked, self.shared_initiator_name, self.guest_migrates_on_a_lun, self.volume_group, self.move_and_drain,
-                   self.separation, self.fencing)
+        self.steps(self.every_node_is_checked, self.shared_initiator_name, self.guest_migrates_on_a_lun, self.a_guests_group_stays_inactive,
+                   self.volume_group, self.move_and_drain, self.separation, self.fencing)
 
     def every_node_is_checked(self):
         cluster.on_all((1, 2, 3), self.prepare)
@@ -355,6 +355,7 @@ class Cluster(IscsiCase):
             self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", n)
         guest.start(1)
         self.refused(f"pvesm activate {VOLUME}", "n1", 2)
+        wait_until(lambda: self.sh(f"blockdev --getro {san.device(1)}", 2) == "1", "the LUN is read-only on n2", SLOW, 1)
         for n in 1, 2:
             self.refused(f"pvesm activate twin:{san.wwid(1)}", "(same LUN|in use by guest counter).*n1", n)
         self.sh("pvesm remove twin")
@@ -368,6 +369,16 @@ class Cluster(IscsiCase):
         guest.end(2)
         self.assertEqual(guest.damage(2), [])
         self.sh(f"pvesm deactivate {VOLUME}", 2)
+        wait_until(lambda: self.sh(f"blockdev --getro {san.device(1)}", 3) == "0", "the LUN is writable on n3 again", SLOW, 1)
+
+    def a_guests_group_stays_inactive(self):
+        mark = f"/var/lib/storaged/guest-luns/{san.wwid(1)}"
+        self.sh(f"mkdir -p /etc/pve/nodes/n1/qemu-server; echo 'scsi0: {VOLUME}' > /etc/pve/nodes/n1/qemu-server/900.conf")
+        self.sh("pvesm lun scan")
+        wait_until(lambda: self.on(3, f"test -e {mark}")[0] == 0, "n3 marks the LUN", SLOW, 1)
+        self.assertIn("STORAGED_GUEST=1", self.sh(f"udevadm trigger -w {san.device(1)}; udevadm info {san.device(1)}", 3))
+        self.sh("rm /etc/pve/nodes/n1/qemu-server/900.conf; pvesm lun scan")
+        wait_until(lambda: self.on(3, f"test -e {mark}")[0] != 0, "n3 removes the mark", SLOW, 1)
 
     def volume_group(self):
         self.sh(f"pvesm vg add {san.wwid(2)} --vgname ibm")

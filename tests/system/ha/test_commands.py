@@ -126,6 +126,13 @@ class Commands(HaCase):
         self.as_printed("--group front")
         self.assertEqual(list(self.doctor()), ["HA_READY"])
 
+    def test_softdog_alone_needs_consent(self):
+        self.as_printed("fencing set")
+        Path(self.n2.root, "sys/module/softdog").mkdir(parents=True)
+        add = "add", "unit:weak", "--volumes", self.make_idle_unit("weak")
+        self.cli_refused(self.ha(*add, check=False), text="only softdog would stop node 'n2'")
+        self.ha(*add, "--accept-softdog")
+
     def meet_later_hazards(self):
         softdog = Path(self.n1.root, "sys/module/softdog")
         softdog.mkdir(parents=True)

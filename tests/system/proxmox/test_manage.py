@@ -467,6 +467,16 @@ class Groups(Pve):
                 self.start_daemon(env=self.lockd.env)
             self.assertEqual(warns(), has_database)
 
+    def test_the_plugin_stays_while_a_guest_of_the_node_needs_leases(self):
+        self.install_remove_check()
+        put(self.root, "/etc/pve/priv/storaged/managed/filer")
+        put(self.root, "/etc/pve/qemu-server/100.conf", "scsi0: other-filer:100/vm-100-disk-0.raw\n")
+        self.assertEqual(self.prerm("storaged-pve", "remove").rc, 0)
+        put(self.root, "/etc/pve/qemu-server/101.conf", "scsi0: filer:101/vm-101-disk-0.raw\n")
+        refusal = self.prerm("storaged-pve", "remove")
+        self.assertRegex(f"{refusal.rc} {refusal.err}", r"(?s)^1 .*101.conf.*storagectl unmanage filer")
+        self.assertEqual(self.prerm("storaged-pve", "remove", STORAGED_FORCE_REMOVE="1").rc, 0)
+
     def test_the_packages_stay_while_a_guest_of_the_node_has_a_thin_disk(self):
         packages = "storaged-lvm", "storaged-pve"
         self.install_remove_check()

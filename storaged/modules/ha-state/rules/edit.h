@@ -13,8 +13,8 @@ typedef struct HaEdit {
         const char *digest; /* the digest of the file that the caller has read, or NULL */
         const struct storaged_pair *pairs;
         size_t n_pairs;
-        const char *unset; /* keys to delete, separated by commas; or NULL */
-        bool purges;       /* removing a resource also removes it from the rules */
+        const char *unset;    /* keys to delete, separated by commas; or NULL */
+        bool purges;          /* removing a resource also removes it from the rules */
         bool accepts_softdog; /* a new resource may rely on softdog alone */
 } HaEdit;
 

@@ -172,7 +172,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
 const BackgroundTask monitor_background_task = {
         .wake_on = WAKE_ON_CONFIG | WAKE_ON_MEMBERS | WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
-        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, ALARMS_FILE, FENCES_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
-                               "priv/storaged/leases/*"),
+        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, ALARMS_FILE, FENCES_FILE, "ha/resources.cfg",
+                               "priv/storaged/ha/nodes/*", "priv/storaged/leases/*"),
         .on_event = on_event,
 };

@@ -52,6 +52,7 @@ export function useAddResource() {
           ? { ...field, initial: 'stopped' }
           : field,
       ),
+      { name: 'accept-softdog', label: t('acceptSoftdog'), kind: 'flag', isAdvanced: true },
     ],
     warns: true,
     run: (params, { guest, unit }) =>

@@ -135,6 +135,12 @@ export const t = catalogue({
     '之后尝试的其他节点数',
     'Скільки інших вузлів пробувати потім',
   ],
+  acceptSoftdog: [
+    'Accept softdog as the only protection against two writers',
+    'Softdog als einzigen Schutz vor zwei Schreibern akzeptieren',
+    '接受仅靠 softdog 防止双重写入',
+    'Прийняти softdog як єдиний захист від двох записувачів',
+  ],
   failback: [
     'Move back when a node with a higher priority returns',
     'Zurückziehen, wenn ein Knoten mit höherer Priorität wiederkommt',
