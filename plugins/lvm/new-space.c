@@ -263,7 +263,8 @@ int new_space_extend(Lvm *l, STORAGED_VOL, uint64_t bytes, struct storaged_error
 
         lv = vg_find(&l->state, vol->name);
         scratch = vg_find(&l->state, s.name);
-        if (!lv || !scratch || !str_eq(lv->uuid, uuid) || lv->bytes != old_bytes)
+        const bool is_unchanged = lv && str_eq(lv->uuid, uuid) && lv->bytes == old_bytes;
+        if (!is_unchanged || !scratch)
                 return error_set(err, -ESTALE,
                                  MSG(VOLUME_CHANGED_WHILE_ZEROING,
                                      "volume %s:%s was resized, renamed or removed while its new space was being "

@@ -71,7 +71,9 @@ int frozen_end(RbdStore *s, const char *name, const Frozen *frozen, int result, 
                 remove_with_note(s, image, frozen);
         if (result < 0 || exists)
                 return result;
-        return image_fail(s, r < 0 ? r : -ESTALE, "read a snapshot of", name, err);
+        if (r >= 0)
+                r = -ESTALE;
+        return image_fail(s, r, "read a snapshot of", name, err);
 }
 
 static bool may_have_exporter(RbdStore *s, rbd_image_t image, const Frozen *frozen)
@@ -115,7 +117,8 @@ void frozen_sweep(RbdStore *s)
         rados_read_op_omap_get_vals2(op, NULL, FROZEN_PREFIX, NOTES_MAX, &iter, &more, &result);
         r = rados_read_op_operate(op, s->io, NOTES, 0);
         rados_release_read_op(op);
-        while (r >= 0 && result >= 0 && rados_omap_get_next(iter, &key, &value, &n) == 0 && key) {
+        const bool is_read = r >= 0 && result >= 0;
+        while (is_read && rados_omap_get_next(iter, &key, &value, &n) == 0 && key) {
                 Frozen frozen = { 0 };
 
                 (void) snprintf(frozen.snapshot, sizeof(frozen.snapshot), "%s", key);

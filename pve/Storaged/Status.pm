@@ -35,7 +35,8 @@ sub read_fences {
     my $text = read_text(root() . '/etc/pve/priv/storaged/fencing/state.json');
     local $@ = undef;
 
-    return ($text && eval { JSON::decode_json($text)->{nodes} }) || {};
+    my $nodes = $text && eval { JSON::decode_json($text)->{nodes} };
+    return $nodes || {};
 }
 
 my %announced_fences;

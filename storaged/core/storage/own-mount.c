@@ -37,7 +37,8 @@ int job_own_mount_find(Job *j, const StorageConfig *s, const DefinitionChange *c
         size_t n_same = 0, n_other = 0;
 
         *ret = (OwnMount) { 0 };
-        if (!s->type || !s->type->has_plugin || s->broken || !type_find_action(s->type, ACTION))
+        const bool can_be_asked = s->type && s->type->has_plugin && !s->broken;
+        if (!can_be_asked || !type_find_action(s->type, ACTION))
                 return 0;
         TRY(job_act_on_nodes_of(j, s, is_for_this_node ? here : NULL, ACTION, &answers, err));
         VEC_EACH (a, &answers)

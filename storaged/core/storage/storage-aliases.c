@@ -322,7 +322,8 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 bool was_same = json_get(get_part(job_get_core(j), "same"), pair.text);
                 int found;
 
-                if (r < 0 || !(is_with_all || was_same) || is_pool(other->storage))
+                const bool is_due = is_with_all || was_same;
+                if (r < 0 || !is_due || is_pool(other->storage))
                         continue;
                 if (str_eq(source, storage_get_source(other->storage)) || json_get(k->pairs, pair.text) ||
                     !storage_has_same_dir(one->storage, other->storage, "images"))

@@ -430,7 +430,9 @@ bool layers_is_exported(const char *path)
         const char *name = strrchr(path, '/');
         AUTO(freep) char *definition = NULL, *xml = NULL, *mention = NULL;
 
-        if (!name || str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
+        if (!name)
+                return false;
+        if (str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
             str_printf(&mention, "%s\"", name) < 0 || get_mtime_ns(definition) == 0)
                 return false;
         return fs_read_file(definition, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && strstr(xml, mention);

@@ -147,7 +147,8 @@ static int tune_layer(const Tuning *t, const TuningLayer *layer, bool is_granted
         if (l2_cache_get_extra(layer->bytes, layer->cluster) == 0 || (is_granted && layer->has_full_cache))
                 return 0;
         /* With a cache that is too small, QEMU caches parts of tables, and can then lose writes (decision 0076). */
-        if ((!is_granted || is_file(layer)) && layer->depth == 0 && layer->table_bytes > 0) {
+        const bool has_small_cache = !is_granted || is_file(layer);
+        if (has_small_cache && layer->depth == 0 && layer->table_bytes > 0) {
                 options = xasprintf("l2-cache-size=%" PRIu64 ",l2-cache-entry-size=%" PRIu64, L2_CACHE_DEFAULT,
                                     layer->table_bytes);
                 return reopen_layer(t, layer, options, err);

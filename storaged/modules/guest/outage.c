@@ -21,7 +21,9 @@
 /* The name of a guest's record. The start time tells its process from a later one with the same id. */
 static char *make_name(const Guest *g)
 {
-        return xasprintf("%" PRIu64 "-%s", g->pid, g->started ?: "");
+        const char *ticks = strrchr(g->started ?: "", '/'); /* the part before it names the boot */
+
+        return xasprintf("%" PRIu64 "-%s", g->pid, ticks ? ticks + 1 : "");
 }
 
 static bool is_on_maps(const Core *c, const DiskRef *disk, const StrList *maps)
@@ -68,7 +70,8 @@ static int check_not_moved(const Core *c, const DiskRef *disk, struct storaged_e
                 return 0;
         s = config_find(c->config, storage);
         moved = json_get(guest_module_state(c)->moved_volumes, storage);
-        if (!moved && s && s->type && type_find_action(s->type, "pvmove-follow"))
+        const bool is_watched = s && s->type && type_find_action(s->type, "pvmove-follow");
+        if (is_watched && !moved)
                 return error_set(err, -EAGAIN, MSG(STORAGE_NOT_EXAMINED_YET, "storage '%s' has not been examined yet"),
                                  storage);
         JSON_EACH (volid, moved)
@@ -170,8 +173,9 @@ static bool must_be_paused(const Core *c, const Guest *g, const StrList *maps, c
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
-                if (disk->volid && !disk->never_pauses && volid_split(disk->volid, storage, &volname, NULL) >= 0 &&
-                    strlist_has(changeable, storage) && is_on_maps(c, disk, maps))
+                if (!disk->volid || disk->never_pauses || volid_split(disk->volid, storage, &volname, NULL) < 0)
+                        continue;
+                if (strlist_has(changeable, storage) && is_on_maps(c, disk, maps))
                         return str_eq(g->state, "running");
         }
         return false;

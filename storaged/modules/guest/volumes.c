@@ -222,8 +222,9 @@ int job_guest_has_qcow2_header(Job *j, const DiskRef *drive, struct storaged_err
 
 int job_guest_writes_to_export(Job *j, const DiskRef *drive, struct storaged_error *err)
 {
-        if (!disk_ref_is_drive(drive) || drive->is_cdrom || drive->is_readonly || !path_is_local(drive->path ?: "") ||
-            fnmatch(EXPORTED_NAME, drive->path, 0) != 0)
+        const bool is_writable = disk_ref_is_drive(drive) && !drive->is_cdrom && !drive->is_readonly;
+
+        if (!is_writable || !path_is_local(drive->path ?: "") || fnmatch(EXPORTED_NAME, drive->path, 0) != 0)
                 return 0;
         return probe(j, drive, "exported", err);
 }

@@ -67,6 +67,7 @@ const RecordKind guest_lun_record_kind = {
         .path = "guest-luns/*",
         ABOUT("0.7.0",
               "Says that a guest has the LUN with this WWID as a disk. udev's rules look for it, also at boot."),
+        .decision = "0225",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };
@@ -75,6 +76,7 @@ const RecordKind read_only_lun_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "read-only-luns/*",
         ABOUT("0.7.0", "Says that storaged has made the LUN's map read-only, because another node has its lease."),
+        .decision = "0225",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };

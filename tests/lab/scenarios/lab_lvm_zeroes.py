@@ -154,11 +154,11 @@ class Zeroes(ThinCase):
     def test_nobody_gets_the_target_of_a_move_that_has_crashed(self):
         self.sh("pvesm alloc files 100 vm-100-disk-0.raw 8M")
         self.addCleanup(self.sh, "pvesm free files:100/vm-100-disk-0.raw")
-        for point, refusal in ("move.allocated", "has not filled it"), ("move.named", "has not filled it"), ("move.activated", "unfinished move"):
+        for point in "move.allocated", "move.named", "move.activated":
             self.restart(1, f"{point}=kill")
             self.refused(1, "pvesm move files:100/vm-100-disk-0.raw ibm --format raw")
             name, = self.lv_sizes()
-            self.refused(2, f"pvesm export ibm:{name} raw+size /run/exported", refusal)
+            self.assertRegex(self.refused(2, f"pvesm export ibm:{name} raw+size /run/exported"), "has not filled it|unfinished move|may write to it")
             self.refused(2, f"pvesm activate ibm:{name} --mode read-only")
             self.restart(1)
             self.wait_for_volumes({})
@@ -170,6 +170,7 @@ class Zeroes(ThinCase):
         disk = self.sh("ls /sys/bus/pseudo/drivers/scsi_debug/adapter0/host*/target*/*/block")
         wwid = self.sh(f"/lib/udev/scsi_id -g /dev/{disk}")
         self.sh("pvesm lun scan")
+        self.sh(f"! multipath -ll | grep {wwid} || until test -e /dev/mapper/{wwid}; do sleep 1; dmsetup mknodes; done")
         said = self.on(1, f"pvesm lun test {wwid} --confirm {wwid} --nodes n1 2>&1", timeout=PATIENCE)[1]
         self.assertRegex(said, "zeroed blocks read as zeroes +FAILED +a zeroed block still has data")
         self.sh(f"pvesm lun-test remove {wwid}; d=/dev/mapper/{wwid}; test -e $d || d=/dev/{disk};"

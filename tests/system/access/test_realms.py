@@ -41,8 +41,9 @@ class Realms(LoginTest):
 
     def test_a_new_realm_is_protected_and_doctor_names_the_others(self):
         write(self.d, "domains.cfg", FOREIGN)
-        for name, given, mode, verify in (("new", {}, "ldaps", 1), ("plain", {"mode": "ldap"}, "ldap", None), ("tls", {"port": 389}, "ldap+starttls", 1),
-                                          ("trusting", {"verify": 0}, "ldaps", 0), ("legacy", {"secure": 1}, None, 1)):
+        for name, given, mode, verify in (("new", {}, "ldaps", 1), ("plain", {"mode": "ldap"}, "ldap", None),
+                                          ("tls", {"port": 389}, "ldap+starttls", 1), ("trusting", {"verify": 0}, "ldaps", 0),
+                                          ("legacy", {"secure": 1}, None, 1)):
             self.assertEqual(self.d.request("POST", "/access/domains", {**OFFICE, "realm": name, **given}).status, 200)
             realm = self.d.get("/access/domains/" + name)
             self.assertEqual((realm.get("mode"), realm.get("verify")), (mode, verify), name)

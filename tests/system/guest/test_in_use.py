@@ -48,6 +48,26 @@ class Spelling(DaemonTest):
                 self.assertEqual(self.d.get("/nodes/n1/guests/locate", file=f"{fs.path}/{path}"), "smb:100/Web.raw")
 
 
+class Copies(DaemonTest, Refusals):
+    def setUp(self):
+        super().setUp()
+        self.d.add_dir("one")
+        self.volid = self.d.alloc("one", format="qcow2")
+        write_conf(self.d, 100, f"scsi0: {self.volid}\n")
+
+    def test_the_disk_of_a_stopped_guest_is_freed_only_by_force(self):
+        self.d.pvesm("add", "dir", "twin", "--path", self.d.get("/storage/one")["path"], "--content", "images")
+        self.all_refused(self.d, [("free", self.volid), ("free", self.volid.replace("one:", "twin:"))], "--force")
+        self.d.pvesm("free", self.volid, "--force")
+        self.assertEqual(self.d.volids("one"), [])
+
+    def test_a_running_guests_disk_is_not_copied(self):
+        QemuGuest(self, self.d, 100, [self.d.path(self.volid)])
+        self.all_refused(self.d, [("export", self.volid, "qcow2+size", self.tmp + "/out", "--with-snapshots", "1"), ("copy", self.volid, "local")],
+                         "--snapshot")
+        self.assertFalse(os.path.exists(self.tmp + "/out"))
+
+
 class Rollback(DaemonTest):
     def prepare(self, *options):
         """A guest whose two disks have changed since its snapshot. `options`: of the second one's storage."""

@@ -41,7 +41,7 @@ class Export(WithLibvirt, DaemonTest):
         self.virsh("destroy", "web")
         self.d.pvesm("free", self.volid, "--force")
         self.virsh("define", self.backup + "/domain.xml")
-        self.assertIn("part of an export", self.virsh("start", "web", check=False).err)
+        self.assertIn("part of an export", self.libvirtd.virsh("start", "web", check=False).err)
         self.d.pvesm("guest", "move", "web", "two")
         self.virsh("start", "web")
         self.guest.writes()
@@ -158,6 +158,22 @@ class InPlace(WithLibvirt, DaemonTest):
             wait_until(lambda: not self.snapshot("list", "--output-format", "json").json, "it is removed", 60, 0.5)
             if survives:
                 self.guest.writes()
+
+    def test_the_files_of_snapshots_are_read_only_and_can_still_be_merged(self):
+        def modes():
+            return [os.stat(path).st_mode & 0o222 for path in sorted(folder.glob("snap-*"))]
+
+        pathlib.Path(self.root, "etc/libvirt/qemu.conf").write_text('user = "nobody"\n')
+        self.d.pvesm("add", "dir", "chain", "--path", self.tmp + "/chain", "--content", "images", "--snapshot-as-volume-chain", "1")
+        volid = self.d.alloc("chain", 200, format="qcow2")
+        folder = pathlib.Path(self.d.path(volid)).parent
+        for name in "abc":
+            self.d.pvesm("snapshot", "add", volid, name)
+        self.assertEqual(modes(), [0, 0, 0])
+        for name in "abc":
+            self.d.pvesm("snapshot", "remove", volid, name)
+            self.assertNotIn(0o200, modes())
+        self.assertTrue(os.stat(self.d.path(volid)).st_mode & 0o200)
 
     def test_a_chain_gets_no_inner_snapshot(self):
         self.virsh("destroy", "web")

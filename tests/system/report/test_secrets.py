@@ -54,7 +54,7 @@ def paths(cluster="", node="", run=""):
 OMITTED_RECORDS = {
     "it has secrets, or belongs to the keys and logins": paths(
         "storaged/ca.* storaged/nodes/* storaged/https-*.sha256 storaged/ticket.keys storaged/sessions storaged/join-tokens/* "
-        "storaged/fence-devices.cfg storaged/notifications.cfg", "node.key https/* corosync-key.new backup/*.tar.gz"),
+        "storaged/logouts.json storaged/fence-devices.cfg storaged/notifications.cfg", "node.key https/* corosync-key.new backup/*.tar.gz"),
     "it may have copies of configuration files or keys": paths(
         "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
     "it has a guest's definition, or parts of it": paths(
@@ -68,11 +68,12 @@ OMITTED_RECORDS = {
         "abandoned-workers task-results.json fence-devices.json lost-paths.json array-warnings.json"),
     "it is not JSON, and its mere existence says little": paths(
         "storaged/vgs/*.json storaged/vg-writers/* storaged/removed-nodes storaged/cluster.id",
-        "vgs/*.json former-vgs/*.json vg-stray/*.json history/* multipath-wwids lvm-devices",
-        "vg-writers/* reservation-key keyed-groups idle-watchdog guest-exports/* lun-test/*"),
+        "vgs/*.json former-vgs/*.json vg-stray/*.json history/* multipath-wwids lvm-devices guest-luns/*",
+        "vg-writers/* reservation-key keyed-groups idle-watchdog guest-exports/* lun-test/* read-only-luns/*"),
     "it is bookkeeping, and a refusal that rests on it is in the logs": paths(
-        "storaged/changes/* storaged/host-ids storaged/double-use/*.json storaged/superseded/*.json storaged/old-files/*.json",
-        "old-files/*.json saved/*.json", "stored-definitions/*.json autostart.json"),
+        "storaged/changes/* storaged/host-ids storaged/double-use/*.json storaged/superseded/*.json storaged/old-files/*.json "
+        "storaged/freed-names.json",
+        "old-files/*.json saved/*.json", "stored-definitions/*.json autostart.json outage-pauses/*.json disk-removals/*.json"),
 }
 # These hold only a message and the name of a step, which `doctor` and `work list` quote.
 QUOTED_RECORDS = {"run/storaged/fence-devices.json", "etc/pve/priv/storaged/renewal"}

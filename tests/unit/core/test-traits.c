@@ -212,7 +212,9 @@ static void our_plugins_agree_with_the_table(void **state)
                 if ((known.flags & STORAGED_TRAIT_CONTENT_DIRS) || str_eq(types[i], "lvm") || str_eq(types[i], "rbd"))
                         known.flags |= STORAGED_TRAIT_LOOSE_FILES;
                 if (str_eq(types[i], "lvm"))
-                        known.flags |= STORAGED_TRAIT_ACTIVATION_LOCKS;
+                        known.flags |= STORAGED_TRAIT_ACTIVATION_LOCKS | STORAGED_TRAIT_ZEROES_NEW_SPACE;
+                if (str_eq(types[i], "rbd"))
+                        known.flags |= STORAGED_TRAIT_EXPORT_SNAPSHOTS;
                 traits_write(&known, &b);
                 assert_int_equal(json_parse(b.data, b.len, &expected), 0);
                 assert_string_equal(json_text(json_get(declared, "traits")), json_text(expected));

@@ -203,10 +203,28 @@ static void a_snapshot_is_added_while_another_is_exported(void **state)
         assert_int_equal(volume_access_get_voided(&a), 1u << OP_LOCK_READ);
 }
 
+static void a_copy_never_reads_what_a_guest_may_write_unseen(void **state)
+{
+        (void) state;
+        assert_int_equal(volume_access_pick_copy_method(&(CopySource) { .takes_snapshots = true }), COPY_DIRECTLY);
+        for (unsigned bits = 0; bits < 32; bits++) {
+                const CopySource s = { bits & 1, bits & 2, bits & 4, bits & 8, bits & 16 };
+                const enum copy_method method = volume_access_pick_copy_method(&s);
+
+                if (s.has_writer)
+                        assert_int_equal(method, s.takes_snapshots ? COPY_FROM_SNAPSHOT : COPY_REFUSED);
+                else if (s.is_in_doubt)
+                        assert_int_not_equal(method, COPY_DIRECTLY);
+                else
+                        assert_int_not_equal(method, COPY_REFUSED);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(nothing_unsafe_is_granted),
+                cmocka_unit_test(a_copy_never_reads_what_a_guest_may_write_unseen),
                 cmocka_unit_test(a_snapshot_is_added_while_another_is_exported),
                 cmocka_unit_test(a_guest_is_never_kept_down_without_a_reason),
                 cmocka_unit_test(a_guest_resumes_without_a_lease_only_if_something_else_vouches),

@@ -37,6 +37,46 @@ static enum extent_verdict judge(const char *lv, ExtentRange range)
         return extent_map_judge(map, lv, &range);
 }
 
+static void sectors_are_found_and_free_space_is_told_from_used(void **state)
+{
+        AUTO(extent_map_freep) ExtentMap *map = extent_map_parse(metadata);
+        ExtentRange piece;
+
+        (void) state;
+        assert_true(extent_map_find_sector(map, BARE("D"), 250, &piece));
+        assert_string_equal(piece.pv_uuid, ID("Q"));
+        assert_int_equal(piece.offset, 4246);
+        assert_int_equal(piece.length, 250);
+        assert_false(extent_map_find_sector(map, BARE("D"), 500, &piece));
+        assert_false(extent_map_find_sector(map, BARE("M"), 0, &piece));
+        assert_true(extent_map_is_used(map, &(ExtentRange) { 0, 501, ID("P"), 2048 }));
+        assert_false(extent_map_is_used(map, &(ExtentRange) { 0, 500, ID("P"), 2048 }));
+        assert_false(extent_map_is_used(map, &(ExtentRange) { 0, 500, ID("P"), 2748 }));
+}
+
+static void only_pvmove_counts_as_the_author_of_a_move(void **state)
+{
+        static const struct {
+                const char *command;
+                bool is_pvmove;
+        } cases[] = {
+                { "pvmove -i1 /dev/sdb", true },
+                { "/sbin/pvmove", true },
+                { "lvpoll --interval 15 --polloperation pvmove ibm/pvmove0", true },
+                { "vgcfgrestore -f before-pvmove ibm", false },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                AUTO(extent_map_freep) ExtentMap *map = NULL;
+                char text[sizeof(metadata) + 128];
+
+                (void) snprintf(text, sizeof(text), "%sdescription = \"Write from %s.\"\n", metadata, cases[i].command);
+                map = extent_map_parse(text);
+                assert_int_equal(extent_map_is_from_pvmove(map), cases[i].is_pvmove);
+        }
+}
+
 static void a_device_may_map_all_or_the_beginning_of_its_volume(void **state)
 {
         (void) state;
@@ -106,6 +146,8 @@ static void damaged_metadata_is_refused(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(sectors_are_found_and_free_space_is_told_from_used),
+                cmocka_unit_test(only_pvmove_counts_as_the_author_of_a_move),
                 cmocka_unit_test(a_device_may_map_all_or_the_beginning_of_its_volume),
                 cmocka_unit_test(a_restore_has_taken_growth_or_the_volume_back),
                 cmocka_unit_test(a_move_has_left_the_device_behind),

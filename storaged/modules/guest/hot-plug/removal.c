@@ -249,7 +249,8 @@ static int read_guest(Job *j, Removal *x, Guest *ret, struct storaged_error *err
         }
         if (r == -ESRCH)
                 return 0;
-        return r < 0 ? r : 1;
+        TRY(r);
+        return 1;
 }
 
 static enum removal_step choose_step(Removal *x, const Guest *g)

@@ -145,8 +145,8 @@ static int find_suspects(Job *j, const Guest *g, const UnsafeDisks *known, Suspe
         GUEST_EACH_DISK_REF (drive, g) {
                 Suspect s = { drive };
 
-                if (!disk_ref_is_drive(drive) || !disk_ref_is_unshared(drive) || !drive->path ||
-                    is_listed(known, drive))
+                const bool is_own_drive = disk_ref_is_drive(drive) && disk_ref_is_unshared(drive);
+                if (!is_own_drive || !drive->path || is_listed(known, drive))
                         continue;
                 TRY(examine(j, g, &s, err));
                 s.facts.is_hot_plugged = true; /* until QEMU is asked */

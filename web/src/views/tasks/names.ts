@@ -151,6 +151,12 @@ export const taskName = catalogue({
     'Припинення керування сховищем',
   ],
   purge: ['Delete data', 'Daten löschen', '删除数据', 'Видалення даних'],
+  'pvmove-follow': [
+    'Repair a volume after pvmove',
+    'Volume nach pvmove reparieren',
+    'pvmove 后修复卷',
+    'Відновлення тому після pvmove',
+  ],
   wipe: [
     'Erase removed volumes',
     'Entfernte Volumes überschreiben',
