@@ -18,6 +18,7 @@
 
 #include "host-fake.h"
 #include "plugins/dir/dir.c"
+#include "plugins/dir/separate-mount.c"
 
 #define KIB 1024ull
 #define MIB (1024ull * 1024)
