@@ -13,8 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 
 #include "base/blockdev.h"
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/store.h"
@@ -247,6 +249,30 @@ static void clear_read_only(const Lvm *l, const char *name)
                 (void) blockdev_set_read_only(path, false); /* else QEMU reports it */
 }
 
+static int refuse_file_at(const Lvm *l, const char *name, const char *path, struct storaged_error *err)
+{
+        struct stat st;
+
+        if (!path || lstat(path, &st) < 0 || !S_ISREG(st.st_mode))
+                return 0;
+        return error_set(err, -EEXIST,
+                         MSG(COPY_HAS_MISSED_DISK,
+                             "volume %s:%s: %s on node %s is a file in memory, with a copy that has never reached the "
+                             "disk, because the volume was not active. Move that file to FILE, run `pvesm activate "
+                             "%s:%s`, and then `qemu-img convert -n -O %s FILE /dev/%s/%s`; or remove the file to keep "
+                             "the disk's old data"),
+                         l->storage, name, path, l->host->node, l->storage, name,
+                         str_ends_with(name, ".qcow2") ? "qcow2" : "raw", l->vg, name);
+}
+
+int lvm_refuse_missed_copy(const Lvm *l, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *link = xasprintf("/dev/%s/%s", l->vg, name), *node = dm_make_path(l->vg, name);
+
+        TRY(refuse_file_at(l, name, link, err));
+        return refuse_file_at(l, name, node, err);
+}
+
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
@@ -261,6 +287,8 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
                 r = lvm_remove_lost(l, name, &before, err);
                 before.exists = false;
         }
+        if (r == 0)
+                r = lvm_refuse_missed_copy(l, name, err);
         if (r == 0 && before.exists && !vg_is_beneath(&l->state, &before))
                 r = refuse_open_copy(l, name, &before, err);
         if (r == 0 && (!before.exists || before.n_open == 0))

@@ -21,6 +21,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/procfs.h"
 
@@ -114,6 +115,17 @@ static int read_table(const char *vg, const char *lv, DmDevice *d)
                         d->bytes = (start + length) * 512;
         } while (next);
         return 0;
+}
+
+char *dm_make_path(const char *vg, const char *lv)
+{
+        struct dm_pool *pool = dm_pool_create("name", 256);
+        const char *name = pool ? dm_build_dm_name(pool, vg, lv, NULL) : NULL;
+        char *path = name ? xasprintf("/dev/mapper/%s", name) : NULL;
+
+        if (pool)
+                dm_pool_destroy(pool);
+        return path;
 }
 
 int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_error *err)

@@ -26,6 +26,8 @@ typedef struct DmDevice {
 void dm_be_silent(void);
 /* False: the kernel has no device-mapper, or its module is not loaded. */
 bool dm_is_present(void);
+/* Returns the path of VG/LV in /dev/mapper, which the caller frees; or NULL. */
+char *dm_make_path(const char *vg, const char *lv);
 /* Looks up the device of VG/LV. If there is none, returns 0 and `exists` is false. */
 int dm_lookup(const char *vg, const char *lv, DmDevice *ret, STORAGED_ERR);
 /* Whether the device is of that VG; *ret_lv: the LV's UUID, within d->uuid. The VG's UUID may have dashes;

@@ -172,6 +172,11 @@ int lvm_forget(Lvm *l, const char *name, STORAGED_ERR);
 bool lvm_is_in_use(Lvm *l, const char *name);
 /* -EBUSY if a process on this node keeps the volume open. */
 int lvm_refuse_open(Lvm *l, const char *name, STORAGED_ERR);
+/*
+ * -EEXIST if the path of the volume's device is a regular file, which an activation would replace. A program such as dd
+ * creates it after `lvchange -ay` has skipped the volume without an error.
+ */
+int lvm_refuse_missed_copy(const Lvm *l, const char *name, STORAGED_ERR);
 
 /* --- stream.c: exports and imports; the LV is active on this node meanwhile */
 /* The beginning of every import: checks the volume's name, opens the stream and reads its size (s->bytes). */

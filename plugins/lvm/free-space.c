@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Extends thin LVs while a copy writes to them. Our copy engine announces before each write how much data the image
- * will have. Other programs don't, so their LV is extended temporarily for the worst case.
+ * will have. Other programs don't, so their LV is extended in advance, and reduced afterwards.
  */
 #include "lvm/free-space.h"
 
@@ -9,20 +9,16 @@
 #include <sys/param.h>
 
 #include "base/try.h"
-#include "common-lvm/dm.h"
 #include "lvm/layers/layer.h"
 #include "lvm/share.h"
 #include "lvm/thin.h"
+#include "lvm/trim-closed.h"
 #include "wire/image/layout.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define SEGMENTS 64 /* an extension adds at least 1/64 of the LV, which bounds the number of segments */
-/*
- * How much free space a backup's fleecing image (which receives the blocks that the guest overwrites) gets beyond its
- * data, in units of l->thin_step. The next extension comes within 10 s. Half of this space lasts that long even if more
- * than one unit is written each second.
- */
+/* The first size of a backup's fleecing image, which receives the blocks that the guest overwrites, in steps. */
 #define FLEECING_STEPS 32
 
 /* --- extending an LV on demand while storaged's copy engine writes to it */
@@ -107,7 +103,7 @@ const struct storaged_property free_space_trim_params[] = {
           .description = "Reduce this snapshot instead, which its guest only reads." },
         { .name = "checked",
           .type = STORAGED_PROPERTY_BOOLEAN,
-          .description = "A guest has written to the image, so check it before the volume is reduced." },
+          .description = "The image is not new, so check it, and clear the space that it gives up." },
         { 0 },
 };
 
@@ -124,28 +120,18 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
-        uint64_t limit, wanted, spare, size, end = 0, written = 0;
+        uint64_t wanted, spare, size, most;
 
         TRY(find_volume(l, args, &vol, &lv, err));
-        TRY(thin_end(l, vol.name, &end, err));
-        /*
-         * Also use the highest write offset that the kernel has recorded for the device. The daemon's monitor of thin
-         * disks turns that recording on for the targets of QEMU's block jobs.
-         */
-        (void) dm_get_write_end(l->vg, vol.name, lv->bytes, &written);
-        end = MAX(end, written);
-        limit = wanted = thin_limit(l, lv);
-        /*
-         * Don't extend a backup's fleecing image to its full size, because it only receives what the guest overwrites
-         * during the backup.
-         */
+        wanted = thin_limit(l, lv);
         if (strstr(vol.name, "-fleece-"))
-                wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
+                wanted = MIN(wanted, FLEECING_STEPS * l->thin_step);
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
-        size = lvm_round_up(l, share_for_temp_extension(lv->bytes, end, wanted, spare));
+        most = lv->bytes + spare;
+        size = lvm_round_up(l, share_for_task(lv->bytes, wanted, spare));
         TRY(lvm_before(l, "room.lend", err));
         TRY(thin_need(l, vol.name, size, err));
-        *ret = JSON_OBJECT(J_UINT("size", size), J_UINT("limit", limit), J_UINT("wanted", wanted));
+        *ret = JSON_OBJECT(J_UINT("size", size), J_UINT("most", most), J_UINT("wanted", wanted));
         return 0;
 }
 
@@ -161,11 +147,7 @@ static int trim(Lvm *l, const char *name, uint64_t size, bool is_checked, struct
         TRY(thin_end(l, name, &end, err));
         if (size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
                 return 0;
-        TRY(lvm_refuse_open(l, name, err));
-        if (is_checked)
-                return thin_trim(l, name, spare, err);
-        TRY(lvm_before(l, "thin.trim", err));
-        return thin_reduce(l, name, lvm_round_up(l, end + spare), err);
+        return trim_closed(l, name, spare, is_checked, err);
 }
 
 static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)

@@ -9,7 +9,7 @@ int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn
 
 /*
  * The action thin-lend: extends an LV temporarily for a writer that would fail at its end. Answers with {"size",
- * "wanted", "limit"}.
+ * "wanted", "most"}, where "most" is the size that the group could give it.
  */
 int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /*

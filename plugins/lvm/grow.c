@@ -48,6 +48,7 @@ const struct storaged_property grow_params[] = {
         { .name = "uuid", .type = STORAGED_PROPERTY_STRING, .description = "The UUID that its device must have." },
         { .name = "for-guest", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use the reserve if necessary." },
         { .name = "early", .type = STORAGED_PROPERTY_BOOLEAN, .description = "For a guest that still has room." },
+        { .name = "loan", .type = STORAGED_PROPERTY_BOOLEAN, .description = "For a writer that can't wait." },
         { .name = "for-merge", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use all of the reserve." },
         { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The volume is being migrated." },
         { .name = "outgrown", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Exceed the size of a full image." },
@@ -232,7 +233,7 @@ typedef struct Growth {
         DmDevice device;
         uint64_t bytes, lead_bytes;
         unsigned n_busy;
-        bool is_for_guest, is_for_merge, is_early, is_shared, is_unlocked, is_outgrown;
+        bool is_for_guest, is_for_merge, is_early, is_loan, is_shared, is_unlocked, is_outgrown;
         /* In a batch: the group's free bytes, which each extension lowers. Only the metadata is changed. Else NULL. */
         uint64_t *batch_free;
         uint64_t committed_bytes; /* the size that the LV has got; or 0 */
@@ -350,14 +351,16 @@ static uint64_t get_size_without_report(const Growth *g)
 
 /*
  * Extends a thin disk before its guest needs the space. It leaves the group's reserve for running guests alone, and
- * takes at most half of the other free space, because other guests may need space sooner.
+ * takes at most half of the other free space, because other guests may need space sooner. Only a loan gets the rest.
  */
 static int extend_early(Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
 {
         const Lvm *l = g->l;
-        const uint64_t usable = (l->state.free - MIN(l->state.free, thin_reserve(l))) / 2;
+        const uint64_t spare = l->state.free - MIN(l->state.free, thin_reserve(l));
+        const uint64_t usable = g->is_loan ? share_for_loan(spare, l->thin_step, l->state.extent) : spare / 2;
+        const uint64_t least = g->is_loan ? l->state.extent : MIN(bytes - lv->bytes, l->thin_step);
 
-        if (usable < MIN(bytes - lv->bytes, l->thin_step))
+        if (usable < least)
                 return error_set(err, -ENOSPC, MSG(VG_FULL, "volume group \"%s\" is full"), l->vg);
         return extend(g, lvm_round_up(l, MIN(bytes, lv->bytes + usable)), err);
 }
@@ -513,6 +516,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_for_guest = storaged_config_get_bool(args, "for-guest"),
                      .is_for_merge = storaged_config_get_bool(args, "for-merge"),
                      .is_early = storaged_config_get_bool(args, "early"),
+                     .is_loan = storaged_config_get_bool(args, "loan"),
                      .is_shared = storaged_config_get_bool(args, "shared"),
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
@@ -520,6 +524,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         AUTO(restore_priority) int priority = raise_priority();
         uint64_t before;
 
+        g.is_early |= g.is_loan;
         g.is_for_guest |= g.is_for_merge || g.is_early;
         TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
         TRY(find_device(&g, uuid, &lock, err));

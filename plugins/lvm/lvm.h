@@ -41,6 +41,8 @@ bool lvm_wipes_removed(const Lvm *l);
 int lvm_discard(Lvm *l, const char *name, STORAGED_ERR);
 /* For the end of an active LV that is about to be freed: discards it, or with saferemove zeroes it. */
 int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, STORAGED_ERR);
+/* The same for the part of any device from `offset` to `end`. */
+int lvm_clear_range(Lvm *l, const char *path, uint64_t offset, uint64_t end, STORAGED_ERR);
 
 /* Zeroes or discards what this node removed; *ret: the names, separated by commas. Needs no lock of the storage. */
 int lvm_wipe(Lvm *l, json_object **ret, STORAGED_ERR);

@@ -288,6 +288,7 @@ int lvm_prepare_activations(void *self, const struct storaged_volname *const *vo
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
 
                 if (stray_refuse_activation(l, vols[i]->name, &ignored) < 0 ||
+                    lvm_refuse_missed_copy(l, vols[i]->name, &ignored) < 0 ||
                     incomplete_refuse_unguarded(l, vols[i]->name, &ignored) < 0)
                         continue;
                 if (list_plain_layers(l, vols[i], &names))
@@ -317,6 +318,8 @@ static int check_and_activate(Lvm *l, STORAGED_VOL, const char *snap, uint32_t m
                 r = stray_refuse_activation(l, vol->name, err);
         if (r == 0)
                 r = incomplete_refuse_unguarded(l, vol->name, err);
+        if (r == 0)
+                r = lvm_refuse_missed_copy(l, vol->name, err);
         if (r < 0)
                 return r;
         l->cmd.asks_for_lock = true;

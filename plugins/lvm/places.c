@@ -148,6 +148,13 @@ int places_read_header(const Lvm *l, const Places *p, const char *lv, ImageInfo 
         return image_qcow2_read(read_bytes, &(Reader) { l, p, lv }, ret);
 }
 
+bool places_lacks_magic(const Lvm *l, const Places *p, const char *lv)
+{
+        char magic[4];
+
+        return read_bytes(&(Reader) { l, p, lv }, magic, 4, 0) == 4 && memcmp(magic, "QFI\xfb", 4) != 0;
+}
+
 int places_read_used(const Lvm *l, const Places *p, const VgLv *lv, uint64_t *ret)
 {
         return image_qcow2_used(read_bytes, &(Reader) { l, p, lv->name }, lv->bytes, ret);

@@ -29,5 +29,7 @@ const char *places_find(const Places *p, const char *lv, uint64_t offset, uint64
 int places_read_header(const Lvm *l, const Places *p, const char *lv, ImageInfo *ret);
 int places_read_used(const Lvm *l, const Places *p, const VgLv *lv, uint64_t *ret);
 int places_read_end(const Lvm *l, const Places *p, const char *lv, uint64_t *ret);
+/* Whether the LV is readable, and does not even begin like a qcow2 image. */
+bool places_lacks_magic(const Lvm *l, const Places *p, const char *lv);
 /* Counts the bytes that the image `from` has and the image `to` lacks. Both LVs must be active. */
 int places_read_lacking(const Lvm *l, const char *from, const char *to, uint64_t *ret);

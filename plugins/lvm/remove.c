@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/blockdev.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "lvm/layers/chain.h"
 #include "common-lvm/owner.h"
@@ -99,18 +100,14 @@ static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, ui
                              : 0;
 }
 
-int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_error *err)
+int lvm_clear_range(Lvm *l, const char *path, uint64_t offset, uint64_t end, struct storaged_error *err)
 {
-        AUTO(closep) int fd = -EBADF;
-        char path[PATH_MAX];
+        AUTO(closep) int fd = open(path, O_WRONLY | O_CLOEXEC);
         uint64_t bytes = 0;
         Discard discard;
-        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: lvm_forget(l, name, err);
+        int r = fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ? -errno : 0;
 
-        if (r < 0)
-                return r;
-        fd = open(path, O_WRONLY | O_CLOEXEC);
-        r = fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ? -errno : 0;
+        bytes = MIN(bytes, end);
         discard_init(&discard, fd, offset, bytes);
         for (uint64_t n; r == 0 && offset < bytes; offset += n) {
                 n = MIN(bytes - offset, l->saferemove_step);
@@ -125,6 +122,15 @@ int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_er
         return r < 0 ? error_set(err, r, "storage \"%s\": " MSG(CANNOT_CLEAR_END, "cannot clear the end of %s: %s"),
                                  l->storage, path, strerror(-r))
                      : 0;
+}
+
+int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        TRY(lvm_forget(l, name, err));
+        return lvm_clear_range(l, path, offset, UINT64_MAX, err);
 }
 
 /* del-NAME, with a number appended if an earlier volume of the same name is still being removed. */

@@ -19,25 +19,14 @@ uint64_t share_for_lead(uint64_t wanted, uint64_t spare, unsigned n_busy, uint64
         return share < least ? 0 : MIN(wanted, share);
 }
 
-/*
- * Returns the size to which an LV is extended temporarily. The LV gets its full `limit` only if that leaves an eighth
- * of the group's `spare` bytes, because the job's other disks and the guests need space, too.
- *
- * Otherwise the LV's share is half of the available space, which includes its own unused space. The LV is extended only
- * when its unused space has fallen below half of that share.
- */
-uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
+uint64_t share_for_loan(uint64_t spare, uint64_t step, uint64_t extent)
 {
-        uint64_t room = size - MIN(size, end), share = (room + spare) / 2;
-
-        if (limit - size <= spare - spare / 8)
-                return limit;
-        return room < share / 2 ? size - room + share : size;
+        return MAX(spare / 2, MIN(spare, step)) / extent * extent;
 }
 
-uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead)
+uint64_t share_for_task(uint64_t size, uint64_t wanted, uint64_t spare)
 {
-        return size < end + ahead / 2 ? end + ahead : size;
+        return MAX(size, MIN(wanted, size + spare / 4));
 }
 
 uint64_t share_for_tables(uint64_t cluster, uint64_t bytes, uint64_t step)

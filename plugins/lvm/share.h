@@ -20,14 +20,15 @@ uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
  */
 uint64_t share_for_lead(uint64_t wanted, uint64_t spare, unsigned n_busy, uint64_t least);
 /*
- * Returns the size to which to extend an LV in advance, for a program that can't wait for an extension while it writes.
- * The LV's image currently ends at `end`.
+ * Returns the most bytes that one loan gets of `spare`, in whole extents. That is half, so that other writers get some,
+ * but the last step is not divided any further.
  */
-uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);
+uint64_t share_for_loan(uint64_t spare, uint64_t step, uint64_t extent);
 /*
- * The new size of an LV that should have `ahead` free bytes behind its image. The LV grows once half of them are used.
+ * Returns the size that an LV gets before a task begins to fill it. It takes at most a quarter of `spare`, because it
+ * may stay empty while the task's other disks need the space.
  */
-uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead);
+uint64_t share_for_task(uint64_t size, uint64_t wanted, uint64_t spare);
 /*
  * Returns how many bytes of qcow2 L2 tables to preallocate in a new layer of a disk of size `bytes` (decision 0076).
  * Normally all tables are preallocated. That is not done if they fit in QEMU's default cache, or if they would take

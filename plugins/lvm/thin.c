@@ -114,10 +114,7 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
-/*
- * Finds the image's end with `qemu-img check`. Unlike thin_end(), this compares the reference counts with all tables.
- */
-static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
+int thin_check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {
         char image[2 * LVM_NAME_MAX + 128];
         const char *const argv[] = { "qemu-img", "check", "-U", "-T", "none", "--output=json", image, NULL };
@@ -159,7 +156,7 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         TRY(thin_end(l, name, &counted, err));
         if (lvm_round_up(l, counted + spare) >= lv->bytes)
                 return 0;
-        TRY(check_end(l, name, &end, err));
+        TRY(thin_check_end(l, name, &end, err));
         end = lvm_round_up(l, MAX(end, counted) + spare);
         if (end >= lv->bytes)
                 return 0;

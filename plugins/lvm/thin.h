@@ -33,6 +33,8 @@ int thin_refuse_inflating(const Lvm *l, const char *volume, STORAGED_ERR);
  * caches its tables.
  */
 int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
+/* The same with `qemu-img check`, which compares the reference counts with all tables. */
+int thin_check_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
 /*
  * Extends a thin LV to `bytes`, but not beyond its maximum size. It does not use the space that the group reserves for
  * running guests. Does nothing to LVs that are not thin.

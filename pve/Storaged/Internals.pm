@@ -145,7 +145,25 @@ my %TABLE = (
         library   => $QEMU_SERVER,
         function  => 'do_import',
         purpose   => 'tells that pvedaemon itself will fill a new thin disk',
-        otherwise => 'new thin disks are refused in API requests that start no task',
+        otherwise => 'such a disk gets its room only once the import has opened it',
+    },
+    allocation => {
+        library   => $STORAGE,
+        function  => 'vdisk_alloc',
+        arguments => { format => { at => 3, named => qr/fmt|format/ } },
+        purpose   => 'tells whether the caller has named the format of a new volume',
+        otherwise => 'on a storage with thin disks, a name without .qcow2 is refused unless the format raw is given',
+    },
+    template_creation => {
+        library   => $QEMU_SERVER,
+        function  => 'template_create',
+        arguments => {
+            vmid   => { at => 0, %$GUEST_ID },
+            config => { at => 1, named => qr/conf/, is => 'hash' },
+            drive  => { at => 2, named => qr/disk/ },
+        },
+        purpose   => 'tells which disks are about to become templates',
+        otherwise => 'the disk of a linked clone on LVM is left as it is when its guest becomes a template',
     },
     running_machine => {
         library   => $QEMU_SERVER,
@@ -393,15 +411,6 @@ sub call_of {
 sub is_running {
     my ($key) = @_;
     return defined call_of($key);
-}
-
-# Tells whether the entry's function has itself called the given function of PVE::Storage, which is running.
-sub has_called {
-    my ($key, $callee) = @_;
-    my $function = entry($key)->{function};
-    my @stack    = grep { defined && $_ ne '(eval)' } map { (caller $_)[3] } 1 .. 20;
-
-    return scalar "@stack " =~ /PVE::Storage::\Q$callee\E \S+::\Q$function\E /;
 }
 
 # Tells whether the function of this full name holds the storage's lock around one call to a plugin.

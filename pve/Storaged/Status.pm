@@ -14,7 +14,6 @@ use Storaged::Client qw(change query route);
 use Storaged::Emergency;
 use Storaged::Internals;
 use Storaged::Node qw(is_daemon read_text root warn_in_task_log);
-use Storaged::ThinRoom;
 use Storaged::VolumeName qw(is_saved_memory);
 
 my $STALL_SECONDS = 60;
@@ -165,8 +164,6 @@ sub list_images {
 
 sub volume_size_info {
     my ($builtin, $scfg, $storeid, $volname, @more) = @_;
-
-    Storaged::ThinRoom::return_room_after_copy($storeid, $volname);
 
     # Proxmox VE also asks about files that it does not trust, and has its own checks for those.
     my $asks_builtin = $scfg->{path} || Storaged::Emergency::covers_volume($storeid, $volname);

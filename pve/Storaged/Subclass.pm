@@ -22,6 +22,7 @@ use Storaged::Properties;
 use Storaged::Snapshots;
 use Storaged::Status;
 use Storaged::Switch qw(is_managed);
+use Storaged::Templates;
 use Storaged::Volumes;
 use Storaged::WholeLuns;
 
@@ -149,6 +150,7 @@ sub build {
     %methods = (%methods, rbd_methods($builtin)) if $type eq 'rbd';
     %methods = (%methods, dir_methods($builtin)) if $type eq 'dir' && $is_served;
     %methods = (%methods, Storaged::WholeLuns::methods($builtin)) if $type eq 'iscsi';
+    %methods = (%methods, Storaged::Templates::methods($builtin));
     add_property_methods(\%methods, $type, $builtin);
     *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
     @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);

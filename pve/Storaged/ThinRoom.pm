@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Gives room to the jobs of Proxmox VE that fill a new thin disk.
+# Gives a head start to the jobs of Proxmox VE that fill a new thin disk.
 #
-# Copies, mirrors and restores fail at the end of a volume instead of waiting, and don't say how much they will write.
-# So the plugin borrows room from storaged before such a job, and returns the rest afterwards. Each job activates its
+# Copies, mirrors and restores fail at the end of a volume instead of waiting. storaged finds such a writer by itself,
+# but only once it has begun, and not inside a guest's QEMU. So the plugin announces the job. Each job activates its
 # target in the process that has allocated it. An empty disk is activated there only by a hot plug.
 package Storaged::ThinRoom;
 
@@ -32,14 +32,12 @@ sub is_new {
     return defined $allocator{$volid};
 }
 
-# Refuses a new thin disk if the plugin could not tell whether a job is about to fill it.
+# Refuses a copy onto a new thin disk if the plugin could not tell from which drive it comes.
 sub check_internals {
     my ($storeid) = @_;
     my $is_copy = task_type() =~ /\Aqm(?:move|clone)\z/ || Storaged::Internals::is_running('disk_copy');
 
     Storaged::Internals::require_match("copy onto a thin disk of '$storeid'", 'disk_copy') if $is_copy;
-    Storaged::Internals::require_match("create a thin disk on '$storeid' outside a task", qw(disk_copy disk_import))
-        if is_daemon();
     return;
 }
 
@@ -89,14 +87,6 @@ sub return_room {
     my $volid = "$storeid:$volname";
 
     change(change => DELETE => route($storeid, 'room'), volume => $volid) if (delete $borrower{$volid} // 0) == $$;
-    return;
-}
-
-# A daemon does not end, and a copy does not deactivate its target. But the last step of a copy asks for the target's size.
-sub return_room_after_copy {
-    my ($storeid, $volname) = @_;
-
-    return_room($storeid, $volname) if is_daemon() && Storaged::Internals::has_called(disk_copy => 'volume_size_info');
     return;
 }
 

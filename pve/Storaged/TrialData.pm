@@ -35,6 +35,22 @@ sub write_ranges {
     return;
 }
 
+# Writes the first $mib MiB of a volume that no guest uses.
+sub write_without_guest {
+    my ($expected, $volume, $mib) = @_;
+    my $format = ask_storaged(info => $volume)->{format};
+    my ($path) = must(undef, qw(pvesm path), $volume) =~ /(.+)\n?\z/;
+    my @writes;
+
+    for (my $offset = 0; $offset < $mib; $offset += 32) { ## no critic (ProhibitCStyleForLoops)
+        $last_byte = $last_byte % 255 + 1;
+        $expected->{$offset} = [ 32, $last_byte ];
+        push @writes, '-c', "write -q -P $last_byte ${offset}M 32M";
+    }
+    must(undef, qw(qemu-io --cache none --format), $format, @writes, $path);
+    return;
+}
+
 # Dies unless the volume has the expected data. The reads bypass the node's cache, which another node's writes don't update.
 sub compare {
     my ($expected, $node, $volume) = @_;

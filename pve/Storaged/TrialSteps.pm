@@ -19,7 +19,7 @@ package Storaged::TrialSteps;
 use strict;
 use warnings;
 
-use List::Util qw(min);
+use List::Util qw(max min);
 
 use Storaged::Node qw(now);
 use Storaged::TrialCommands qw(ask_storaged must try_command volumes_of);
@@ -243,6 +243,19 @@ sub restore {
     return passed("guest $copy has started with the backup's data");
 }
 
+# Fills a new disk as a backup product does: one process allocates it, and another writes to its path at full speed.
+sub restore_by_other_program {
+    my ($trial)  = @_;
+    my $mib      = min(max(64, 3 * ($trial->{thin_step} // 0)), $trial->{size} << 10);
+    my ($volume) = must(undef, qw(pvesm alloc), $trial->{storage}, $trial->{guest}, '', "$trial->{size}G") =~ /'([^']+)'/;
+    my %expected;
+
+    Storaged::TrialData::write_without_guest(\%expected, $volume, $mib);
+    Storaged::TrialData::compare(\%expected, undef, $volume);
+    must(undef, qw(pvesm free), $volume);
+    return passed("qemu-io has written $mib MiB to a new disk");
+}
+
 # Returns the steps in their order, each as [ name, function ].
 sub all {
     return (
@@ -257,6 +270,7 @@ sub all {
         [ 'snapshot deletion' => \&delete_snapshot ],
         [ 'backup'            => \&back_up ],
         [ 'restore'           => \&restore ],
+        [ 'other program'     => \&restore_by_other_program ],
     );
 }
 

@@ -31,8 +31,20 @@ sub name_for_format {
     return $builtin->can('volname_for_format') ? $builtin->volname_for_format($name, $format, 0) : $name;
 }
 
+# Proxmox VE replaces a missing format by the storage's default. On LVM, a name without the extension means raw.
+sub format_for_name {
+    my ($scfg, $name, $format) = @_;
+
+    return $format if !$scfg->{vgname} || !$name || $name =~ /\.qcow2\z/;
+    my $request = Storaged::Internals::arguments_of('allocation') // return $format;
+
+    return $request->{format} ? $format : 'raw';
+}
+
 sub alloc_image {
     my ($builtin, $storeid, $scfg, $vmid, $format, $name, $kib) = @_;
+
+    $format = format_for_name($scfg, $name, $format);
     my $bytes  = 512 * ceil(int($kib * 1024) / 512); # as qemu-img rounds; a mirror needs its source's exact size
     my %params = (vmid => $vmid, format => $format, size => ceil($bytes / 1024));
 

@@ -68,6 +68,8 @@ static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, ch
         int r = read_header(l, places, lv, &info, &why);
 
         *(links_of(all, lv) ? &all->has_old_bitmaps : &all->has_bitmaps) |= r == 0 && info.has_bitmaps;
+        if (r == -EBADMSG && !links_of(all, lv))
+                all->is_overwritten = places_lacks_magic(l, places, lv);
         if (r == -EBADMSG)
                 complain(all, MSG(NO_VALID_QCOW2_IMAGE, "%s/%s has no valid qcow2 image"), l->vg, lv);
         else if (r < 0)
@@ -256,6 +258,13 @@ int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, struct storag
 {
         if (!all->why[0])
                 return 0;
+        if (all->is_overwritten)
+                return error_set(err, -EIO,
+                                 MSG(RAW_IMAGE_OVER_QCOW2,
+                                     "volume %s:%s has lost its qcow2 header, because a raw image was written over it, "
+                                     "as by dd. Put that image on a new volume with `pvesm move FILE %s`, or with "
+                                     "`qemu-img convert -n -O qcow2`"),
+                                 l->storage, vol->name, l->storage);
         return error_set(err, -EIO,
                          "volume %s:%s: " MSG(NOTHING_CHANGED_BECAUSE_CHAIN,
                                               "nothing was changed, because its chain of snapshots is damaged: %s"),

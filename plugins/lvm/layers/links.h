@@ -28,6 +28,7 @@ typedef struct Links {
         char on[LVM_NAME_MAX];   /* the LV of the volume's own backing file */
         uint64_t bytes;          /* the virtual size of the volume, or 0 if its qcow2 header is invalid */
         uint64_t cluster;        /* the size of the clusters in the volume's own image */
+        bool is_overwritten;     /* the volume's own image has lost its qcow2 header to other data */
         bool has_inner;          /* the volume has snapshots inside its image */
         bool has_bitmaps;        /* the volume's own image has bitmaps */
         bool has_old_bitmaps;    /* one of the snapshots has bitmaps */

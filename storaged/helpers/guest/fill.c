@@ -68,7 +68,40 @@ static int add_user(json_object *process, json_object *guests, json_object *devi
         return add_socket(row, "qmp", json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
 }
 
-int fill_find_users(const char *root, json_object **ret, struct storaged_error *err)
+typedef struct Writers {
+        json_object *unused; /* the devices of the question that no guest has open */
+        json_object *found;
+} Writers;
+
+static int add_writer(void *userdata, const OpenFile *f)
+{
+        char device[GUEST_DEVICE_SIZE], name[64];
+        Writers *w = userdata;
+
+        if (!str_skip(f->path, "/dev/") || !guest_process_name_device(f->link, device))
+                return 0;
+        if (json_get(w->unused, device) && open_file_is_written(f) &&
+            guest_process_describe_foreign(f->pid, name, sizeof(name)))
+                JSON_SET(w->found, J_VALUE(device, JSON_OBJECT(J_UINT("pid", f->pid), J_STRING("name", name))));
+        return 0;
+}
+
+static int find_writers(json_object *asked, json_object *users)
+{
+        AUTO_JSON *unused = json_empty_object();
+        Writers w = { unused, json_ensure(users, "writers", json_object_new_object) };
+
+        if (!asked)
+                return 0;
+        json_object_object_foreach(asked, device, ignored) {
+                (void) ignored;
+                if (!json_get(json_get(users, "devices"), device))
+                        JSON_SET(unused, J_BOOL01(device, true));
+        }
+        return json_object_object_length(unused) > 0 ? procfs_each_file(add_writer, &w) : 0;
+}
+
+int fill_find_users(const char *root, json_object *asked, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *processes = json_object_new_array(), *found = json_object_new_object();
         json_object *guests = json_ensure(found, "guests", json_object_new_array);
@@ -77,6 +110,8 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(processes); i++)
                 r = add_user(json_get_row(processes, i), guests, devices);
+        if (r >= 0)
+                r = find_writers(asked, found);
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_LIST_RUNNING_GUESTS, "can't list the running guests: %s"),
                                  strerror(-r));

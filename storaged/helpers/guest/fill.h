@@ -12,9 +12,10 @@
 
 /*
  * Finds the guests that have block devices open. Returns {"guests": [QEMU processes, with "qmp"? and "events"?],
- * "devices": {DEVICE: the index of its guest}}.
+ * "devices": {DEVICE: the index of its guest}, "writers": {DEVICE: {"pid", "name"}}}. "writers" covers the devices in
+ * `asked`, which is {DEVICE: 1}, that no guest has open. It leaves out storaged's own processes.
  */
-int fill_find_users(const char *root, json_object **ret, struct storaged_error *err);
+int fill_find_users(const char *root, json_object *asked, json_object **ret, struct storaged_error *err);
 /*
  * Asks a guest's QEMU how far it has written on its block devices, and sets their write thresholds.
  *

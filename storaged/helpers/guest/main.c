@@ -161,7 +161,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);
         if (str_eq(op, "device-users"))
-                return fill_find_users(root, ret, err);
+                return fill_find_users(root, args, ret, err);
         if (str_eq(op, "fill"))
                 return fill_ask(guest, args, ret, err);
         if (str_eq(op, "listen"))

@@ -165,6 +165,8 @@ static const char *get_purpose(const ThinCall *call)
 {
         if (call->is_for_merge)
                 return "for-merge";
+        if (call->is_loan)
+                return "loan";
         return call->is_early ? "early" : "for-guest";
 }
 

@@ -5,6 +5,7 @@
 
 typedef struct ThinModuleState {
         struct ThinWatch *watch; /* watch.h; NULL until a thin disk may be active */
+        StrList task_loans;      /* the volumes that are extended for a task of Proxmox VE, as their records say */
 } ThinModuleState;
 
 ThinModuleState *thin_module_state(const Core *c);

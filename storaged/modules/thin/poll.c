@@ -18,6 +18,7 @@
 #include "wire/json-rows.h"
 
 #define SEARCH_SPACING_USEC (500 * USEC_PER_MSEC)
+#define SHORT_SEARCH_SPACING_USEC (100 * USEC_PER_MSEC)
 #define OVERDUE_USEC (100 * USEC_PER_MSEC)
 #define AGAIN_USEC USEC_PER_SEC
 #define AFTER_FAILURE_USEC (10 * USEC_PER_SEC)
@@ -64,11 +65,8 @@ static ThinGuest *note_guest(ThinWatch *w, json_object *row)
         return TAKE(fresh);
 }
 
-static void assign(ThinDisk *d, ThinGuest *g)
+void thin_reset_disk(ThinDisk *d)
 {
-        if (d->guest == g)
-                return;
-        d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
         d->tuning = (ThinTuning) { 0 };
         d->lead = (ThinTrend) { 0 };
@@ -76,6 +74,14 @@ static void assign(ThinDisk *d, ThinGuest *g)
         d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
         d->is_traced = d->has_shrunk = false;
         d->alert[0] = '\0';
+}
+
+static void assign(ThinDisk *d, ThinGuest *g)
+{
+        if (d->guest == g)
+                return;
+        d->guest = g;
+        thin_reset_disk(d);
         if (g)
                 thin_poll_guest(g, now_usec());
 }
@@ -99,12 +105,28 @@ static void drop_guests_without_disks(ThinWatch *w)
         w->guests.n = n;
 }
 
+static int find_users(Job *j, const ThinWatch *w, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *devices = json_empty_object();
+
+        if (w->disks.n == 0)
+                return 0;
+        thin_watch_opens(job_get_core(j));
+        VEC_EACH (d, &w->disks) {
+                char device[24];
+
+                (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
+                JSON_SET(devices, J_BOOL01(device, true));
+        }
+        return job_agent(j, AGENT_QEMU, "device-users", NULL, devices, ret, err);
+}
+
 static int search(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         ThinWatch *w = thin_module_state(c)->watch;
         AUTO_JSON *users = NULL;
-        int r = w->disks.n > 0 ? job_agent(j, AGENT_QEMU, "device-users", NULL, NULL, &users, err) : 0;
+        int r = find_users(j, w, &users, err);
 
         (void) data;
         w->searched_usec = now_usec();
@@ -120,7 +142,10 @@ static int search(Job *j, void *data, struct storaged_error *err)
                 if (index &&
                     !(g = note_guest(w, json_get_row(json_get(users, "guests"), json_object_get_uint64(index)))))
                         return error_oom(err);
+                if (g)
+                        thin_assign_writer(c, d, NULL);
                 assign(d, g);
+                thin_assign_writer(c, d, json_get(json_get(users, "writers"), device));
         }
         drop_guests_without_disks(w);
         thin_plan(c);
@@ -137,11 +162,21 @@ static const BackgroundTask search_background_task = {
         .is_paced = true,
 };
 
+static void schedule_search(Core *c, uint64_t spacing_usec)
+{
+        const uint64_t since_usec = now_usec() - thin_module_state(c)->watch->searched_usec;
+
+        background_task_schedule(c, &search_background_task, spacing_usec - MIN(spacing_usec, since_usec));
+}
+
 void thin_search_guests(Core *c)
 {
-        background_task_schedule(c, &search_background_task,
-                                 SEARCH_SPACING_USEC - MIN(SEARCH_SPACING_USEC,
-                                                           now_usec() - thin_module_state(c)->watch->searched_usec));
+        schedule_search(c, SEARCH_SPACING_USEC);
+}
+
+void thin_search_soon(Core *c)
+{
+        schedule_search(c, SHORT_SEARCH_SPACING_USEC);
 }
 
 /* --- polling one guest, and acting on its answer */

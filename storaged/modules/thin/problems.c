@@ -73,6 +73,18 @@ static void check_disk(Problems *list, const ThinDisk *d)
         }
 }
 
+static void report_shortage(Problems *list, const ThinShortage *s)
+{
+        const Problem p = { "THIN_COPY_LACKS_SPACE", SEVERITY_ERROR, s->storage->id,
+                            .remedy = MSG(FREE_SPACE_AND_REPEAT_COPY, "if that program has failed, free volumes or "
+                                                                      "extend the group, and repeat its copy"),
+                            .alarm = { .name = ALARM, .detail = s->volname, .is_immediate = true } };
+
+        problem_add(list, &p,
+                    MSG(NO_SPACE_FOR_WRITER, "the volume group ran out of space while %s wrote to thin disk %s:%s"),
+                    s->writer.name, p.storage, s->volname);
+}
+
 static int list_writer_locks(Core *c, void *names, struct storaged_error *err)
 {
         return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
@@ -161,4 +173,7 @@ void problems_of_thin_disks(Problems *list)
         VEC_EACH (d, &w->disks)
                 if (d->guest)
                         check_disk(list, d);
+        VEC_EACH (shortage, &w->shortages)
+                if (now_usec() < shortage->end_usec)
+                        report_shortage(list, shortage);
 }

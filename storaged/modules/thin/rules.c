@@ -28,6 +28,13 @@
 #define MARGIN_ROUNDS 2
 #define LEAD_ROUNDS 20
 #define ROUND_MAX_USEC (25 * USEC_PER_SEC) /* keeps a lead below HEADROOM_S */
+/*
+ * A writer that can't wait gets LOAN_STEPS_MIN of free space, plus LOAN_FACTOR times what it has added to the image. So
+ * a program that hardly writes holds little, and a long copy has time for extensions that take many seconds.
+ */
+#define LOAN_STEPS_MIN 4
+#define LOAN_STEPS_MAX 64
+#define LOAN_FACTOR 4
 
 uint64_t thin_get_write_cost(const ThinFill *f)
 {
@@ -109,7 +116,9 @@ bool thin_is_busy(const ThinFill *f, const ThinPace *p)
 /* Whether the disk needs a lead. A usual extension adds at least an eighth of the data and two thirds of a step. */
 static bool is_fast(const ThinFill *f, const ThinPace *p)
 {
-        if (!f->may_lead || f->is_blind || f->above > 0)
+        if (!f->may_lead || f->cannot_wait)
+                return false;
+        if (f->is_blind || f->above > 0)
                 return false;
         return get_growth_in_rounds(f, p, FAST_ROUNDS) > f->end / 8 + p->step / 3 * 2;
 }
@@ -122,8 +131,26 @@ static uint64_t get_lead_margin(const ThinFill *f, const ThinPace *p)
         return MIN(get_growth_in_rounds(f, p, MARGIN_ROUNDS), f->end / 4 + THIN_LEAD_STEPS / 2 * p->step);
 }
 
+/* Returns the free space that a writer which can't wait should have after an extension. */
+static uint64_t get_loan_room(const ThinFill *f, const ThinPace *p)
+{
+        const uint64_t added = f->end - MIN(f->end, f->begin);
+
+        return MIN(LOAN_STEPS_MIN * p->step + LOAN_FACTOR * added, LOAN_STEPS_MAX * p->step);
+}
+
+/* A loan is renewed when a third of it is used. Asking sooner after a short loan would only drain the group. */
+static uint64_t get_loan_margin(const ThinFill *f, const ThinPace *p)
+{
+        const uint64_t room = MIN(get_loan_room(f, p), f->short_room ?: UINT64_MAX);
+
+        return MAX(get_urgent_margin(f, p), room / 3 * 2);
+}
+
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
 {
+        if (f->cannot_wait)
+                return get_loan_margin(f, p);
         const uint64_t usual = MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : get_headroom(f, p));
 
         return MAX(usual, get_lead_margin(f, p));
@@ -156,7 +183,8 @@ static uint64_t get_bound(uint64_t end, const ThinPace *p)
  */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
-        uint64_t most = get_bound(get_used(f), p) - p->step / 3;
+        const uint64_t usual = get_bound(get_used(f), p) - p->step / 3;
+        const uint64_t most = f->cannot_wait ? get_used(f) + get_loan_room(f, p) : usual;
 
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p) || most < f->size + p->step / 2)
                 return 0;

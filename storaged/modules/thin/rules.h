@@ -5,7 +5,8 @@
  * no I/O.
  *
  * A volume's size is bounded by 1.5 times its data plus two growth steps. Only a disk that grows fast gets more: a
- * lead, which follows from its measured speed. The disk returns its lead when it has slowed down.
+ * lead, which follows from its measured speed. The disk returns its lead when it has slowed down. A disk also gets more
+ * while a writer that can't wait has it open: a loan, which follows from what that writer has added to the image.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -50,6 +51,10 @@ typedef struct ThinFill {
         bool is_blind;       /* QEMU does not answer, or does not report this device */
         bool is_space_short; /* the group has no space for growth that is not urgent */
         bool may_lead;       /* the volume can be reduced under its guest, and the group may have space for a lead */
+        /* Its writer, such as qemu-img or a block job, fails at the end of the device instead of being paused. */
+        bool cannot_wait;
+        uint64_t begin;      /* with cannot_wait: the image's end when it was first measured under this writer */
+        uint64_t short_room; /* with cannot_wait: the free space after a loan that the group has cut short; or 0 */
 } ThinFill;
 
 /*

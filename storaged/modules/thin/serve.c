@@ -159,13 +159,21 @@ static void list_disks(Job *j, ThinStorage *s)
 
 bool thin_disk_is_for_guest(const ThinDisk *d)
 {
-        if (d->fill.above > 0)
+        if (d->fill.above > 0 || d->writer.pid > 0)
                 return false;
         /*
          * A device that the guest does not report as a drive counts only while the guest is stalled. It is either the
          * target of a copy, or a backup's scratch image, which can stall the guest when it is full.
          */
         return d->is_drive || !d->guest || d->guest->answer_usec == 0 || d->guest->is_stalled;
+}
+
+/* Whether the next extension is a loan. It is none if a guest is about to wait for this disk. */
+static bool is_loan(const ThinDisk *d)
+{
+        const bool is_awaited = thin_disk_is_for_guest(d) && thin_is_urgent(&d->fill, &d->storage->pace);
+
+        return d->fill.cannot_wait && !is_awaited;
 }
 
 static ThinCall call_for(const ThinDisk *was)
@@ -176,7 +184,8 @@ static ThinCall call_for(const ThinDisk *was)
                             s->id,
                             was->volname,
                             was->uuid,
-                            .is_for_guest = thin_disk_is_for_guest(was),
+                            .is_for_guest = thin_disk_is_for_guest(was) || is_loan(was),
+                            .is_loan = is_loan(was),
                             .is_early = !was->is_behind && !thin_is_urgent(&was->fill, &s->pace),
                             .is_outgrown = thin_get_wanted(&was->fill, &s->pace) > was->listed_limit,
                             .has_locks = s->has_locks };
@@ -209,7 +218,7 @@ static void measure(Job *j, const ThinDisk *was)
         if (job_thin_act(j, &call, &action, NULL, &answer, &err) < 0)
                 log_debug("%s", err.text);
         d = find_again(j, was);
-        if (!d || d->guest != was->guest)
+        if (!d || d->guest != was->guest || d->writer.pid != was->writer.pid)
                 return;
         d->is_traced |= was->fill.is_blind;
         if (json_get_bool(answer, "traced", false)) {
@@ -224,7 +233,8 @@ static void measure(Job *j, const ThinDisk *was)
          */
         flushed = MIN(json_get_uint(answer, "flushed", 0), d->fill.size);
         d->has_shrunk |= flushed > 0 && flushed < d->measured_end;
-        d->measured_end = flushed ?: d->measured_end;
+        if (flushed > 0 || d->writer.pid > 0)
+                d->measured_end = flushed;
         d->fill.cluster = json_get_uint(answer, "cluster", 0) ?: d->fill.cluster;
         d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
         if (d->guest && d->measured_limit > d->fill.limit)
@@ -240,7 +250,9 @@ static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error 
 
         if (thin_note_failure(&d->failure, err))
                 log_warning("can't extend thin disk %s:%s: %s", s->id, d->volname, err->text);
-        if (err->code != -ENOSPC || !thin_disk_is_for_guest(d)) {
+        if (err->code == -ENOSPC && d->writer.pid > 0)
+                thin_note_shortage(w, d);
+        if (err->code != -ENOSPC || !thin_disk_is_for_guest(d) || is_loan(d)) {
                 d->retry_usec = now_usec() + RETRY_USEC;
                 s->list_usec = MIN(s->list_usec, d->retry_usec);
                 return;
@@ -268,6 +280,18 @@ static void ask_for_lead(Job *j, const ThinDisk *was, ThinCall *call)
         }
         call->lead_bytes = bytes;
         call->n_busy = MAX(s->pace.n_busy, 1);
+}
+
+/*
+ * Records a loan like a lead, so that it is returned once the disk is closed. A task's temporary extension has its own
+ * record already. Without any record the writer still gets its space, which the next guest of the disk returns.
+ */
+static void record_loan(Job *j, const ThinDisk *was)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (job_temp_extension_note_lead(j, was->storage->id, was->volname, &err) < 0)
+                log_debug("%s", err.text);
 }
 
 static void note_extension(ThinDisk *d, const ThinDisk *was, uint64_t size, uint64_t extension_usec)
@@ -307,6 +331,11 @@ static void end_turn(Job *j, Batch *batch, const Turn *t, uint64_t size, uint64_
         if (!d)
                 return;
         d->goes_alone = t->is_deferred && err;
+        if (d->fill.cannot_wait && (!err || is_full)) {
+                const uint64_t new_size = err ? d->fill.size : size;
+
+                d->fill.short_room = new_size < t->wanted ? MAX(new_size - MIN(new_size, d->fill.end), 1) : 0;
+        }
         /* Without space for a lead, don't ask for one each second. The disk then grows in the usual steps. */
         if (t->wants_lead && has_no_lead)
                 d->is_lead_refused = true;
@@ -335,14 +364,16 @@ static void begin_turn(Job *j, Batch *batch, const ThinDisk *disk, bool has_comp
         uint64_t size = 0;
         int r = fault_point("thin.wanted");
 
-        t.is_early = call.is_early;
-        call.may_defer = is_usual && has_company;
+        t.is_early = call.is_early && !call.is_loan;
+        call.may_defer = is_usual && has_company && !call.is_loan;
         call.has_rivals = thin_module_state(job_get_core(j))->watch->disks.n > 1;
         if (r < 0) {
                 (void) error_set(&err, r, "fault point thin.wanted");
         } else {
                 if (t.wants_lead && call.is_for_guest)
                         ask_for_lead(j, &t.was, &call);
+                if (t.was.writer.pid > 0)
+                        record_loan(j, &t.was);
                 r = job_thin_extend_in_batch(j, &batch->locks, &call, t.wanted, &size, &err);
         }
         if (r == THIN_E_DEFERRED) {
@@ -438,7 +469,9 @@ static const ThinDisk *next_to_measure(const ThinWatch *w, const ThinStorage *s)
         const ThinDisk *best = NULL;
 
         VEC_EACH (d, &w->disks) {
-                bool is_due = d->storage == s && d->guest && !d->is_measured && !d->is_behind;
+                const bool has_user = d->guest || d->writer.pid > 0;
+                const bool is_outdated = !d->is_measured && !d->is_behind;
+                const bool is_due = d->storage == s && has_user && is_outdated;
 
                 if (is_due && (!best || d->measured_usec < best->measured_usec))
                         best = d;

@@ -4,7 +4,8 @@
  * temporary extension is written before the volume is extended, and removed after it has shrunk again.
  *
  * Shrinking is safe only while nothing writes to the volume. So it happens while the volume is closed, and under the
- * storage's lock, which keeps others from activating the volume.
+ * storage's lock, which keeps other nodes from activating the volume. The plugin deals with a program that opens the
+ * device meanwhile.
  *
  * If a guest runs on the volume, the guest is paused, but only while its device is shortened. storaged holds QEMU's
  * monitor meanwhile, so that nobody can resume the guest. The logical volume is reduced afterwards.
@@ -31,6 +32,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/guest/switch.h"
 #include "modules/thin/extend.h"
+#include "modules/thin/module-state.h"
 #include "modules/thin/record-kinds.h"
 #include "modules/thin/thin.h"
 #include "wire/json-build.h"
@@ -48,15 +50,14 @@ typedef struct TempExtension {
         Job *job;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
-        bool is_short;          /* the extension has not reached the disk's full size */
-        bool is_from_activator; /* the request comes from the process that has activated the volume */
+        bool ignores_activator; /* the process that has activated the volume may still run */
         bool is_of_daemon;      /* the client is a daemon, whose process does not end with its copy */
         /*
          * Only surplus space is being returned. Nothing was extended, so the record only notes that the guest is
          * paused.
          */
         bool is_surplus;
-        bool is_lead; /* the extension is the lead of a fast guest */
+        bool is_lead; /* the watcher has made the extension: the lead of a fast guest, or the loan to another writer */
         uint64_t cut; /* where to cut surplus space; see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
@@ -89,8 +90,7 @@ static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
 
-        JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("short", l->is_short),
-                 J_BOOL01("daemon", l->is_of_daemon), J_BOOL01("surplus", l->is_surplus),
+        JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("daemon", l->is_of_daemon), J_BOOL01("surplus", l->is_surplus),
                  J_IF(l->is_lead, J_BOOL01("lead", true)), J_STRING("paused", paused ? paused->started : NULL));
         return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
@@ -108,11 +108,8 @@ static int check_lease(TempExtension *l)
         if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
-            (!l->is_from_activator && volume_find_activator(l->records, here)))
+            (!l->ignores_activator && volume_find_activator(l->records, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
-        /* Plain QEMU may open an active volume at any time, and would then write beyond the cut within seconds. */
-        if (l->is_lead && !volume_is_free(l->records))
-                return error_set(l->err, -EAGAIN, "volume '%s' is still active", l->volid);
         return 0;
 }
 
@@ -319,7 +316,6 @@ static int lock_with_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 static int trim(TempExtension *l)
 {
         const DiskRef *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
-        const Guest *owner = l->guest ?: inventory_find_configured(&l->guests, l->volid, NULL);
         AUTO(closep) int config_lock = -EBADF;
         int r;
 
@@ -327,8 +323,8 @@ static int trim(TempExtension *l)
 
         if (l->guest && !can_pause)
                 return -EAGAIN;
-        if (owner)
-                TRY(lock_with_guest(l, owner, &config_lock));
+        if (l->guest)
+                TRY(lock_with_guest(l, l->guest, &config_lock));
         else
                 TRY(lock(l));
         r = act(l, "thin-trim", "checked", l->is_lead ? "1" : NULL, NULL);
@@ -355,47 +351,19 @@ static int conclude(TempExtension *l, int r)
         return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
 }
 
-static int extend(TempExtension *l, json_object **ret)
-{
-        bool was_short = l->is_short;
-        int r = act(l, "thin-lend", NULL, NULL, ret);
-
-        l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
-        return r < 0 || l->is_short == was_short ? r : save(l, NULL);
-}
-
 /*
  * Returns true if a copy to the volume may still be running although it has no process of its own: a copy inside
  * pvedaemon, or into an incoming guest.
  */
 static bool is_being_filled(const TempExtension *l)
 {
-        return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
+        if (l->guest)
+                return str_eq(l->guest->state, "inmigrate");
+        return l->is_of_daemon && !l->ignores_activator && !volume_is_free(l->records);
 }
 
 /*
- * Tries again to extend a volume whose temporary extension did not reach the disk's full size. After a failure, the
- * volume keeps its present size.
- */
-static void extend_more(TempExtension *l)
-{
-        const Core *c = job_get_core(l->job);
-        AUTO_JSON *answer = NULL;
-
-        l->is_from_activator = l->is_short = true;
-        /*
-         * Check under the lock that the extension is still wanted, because the client may have ended it during the
-         * wait.
-         */
-        const bool is_still_needed = lock(l) >= 0 &&
-                                     record_exists(&c->paths, &temp_extension_record_kind, l->volid) > 0 &&
-                                     (volume_find_activator(l->records, c->node) || is_being_filled(l));
-        if (!is_still_needed || extend(l, &answer) < 0)
-                log_debug("%s", l->err->text);
-}
-
-/*
- * Returns the lead of a disk whose guest has stopped. While a guest runs on the disk, that is up to the watcher of the
+ * Returns the lead or loan of a disk that is closed. While a guest runs on the disk, that is up to the watcher of the
  * guest's node, whether this node or another.
  */
 static int collect_lead(TempExtension *l)
@@ -404,7 +372,7 @@ static int collect_lead(TempExtension *l)
 
         if (thin_has_used_lead(job_get_core(l->job), l->storage, l->volname))
                 return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
-        l->is_lead = true;
+        l->is_lead = l->ignores_activator = true;
         r = check_lease(l);
         if (r >= 0)
                 r = find_guest(l);
@@ -419,21 +387,36 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
         AUTO(temp_extension_deinit) TempExtension l;
         int r = temp_extension_init(&l, j, json_get_string(record, "volume"), err);
 
-        if (r >= 0 && json_get_bool(record, "lead", false))
+        if (r < 0)
+                return r;
+        const enum thin_writing writing = thin_get_writing(job_get_core(j), l.storage, l.volname);
+        if (writing == THIN_WRITER_OPEN && !paused)
+                return BACKGROUND_E_AGAIN;
+        if (json_get_bool(record, "lead", false))
                 return collect_lead(&l);
+        l.ignores_activator = writing == THIN_WRITER_CLOSED;
         l.is_of_daemon = json_get_bool(record, "daemon", false);
         l.is_surplus = json_get_bool(record, "surplus", false);
-        if (r >= 0 && !paused)
+        if (!paused)
                 r = check_lease(&l);
         if (r >= 0)
                 r = find_guest(&l);
         if (r >= 0 && !paused && is_being_filled(&l))
                 r = -EAGAIN;
-        if (r == -EAGAIN && json_get_bool(record, "short", false))
-                extend_more(&l);
         if (r >= 0 && paused)
                 r = l.guest && str_eq(l.guest->started, paused) ? resume(&l) : save(&l, NULL);
         return conclude(&l, r < 0 || l.is_surplus ? r : trim(&l));
+}
+
+/* Tells the watcher which volumes a task fills. Inside a guest's process, it could not tell that by itself. */
+static void note_task_loans(Core *c, const RecordList *temp_extensions)
+{
+        StrList *loans = &thin_module_state(c)->task_loans;
+
+        strlist_deinit(loans);
+        VEC_EACH (e, temp_extensions)
+                if (!json_get_bool(e->data, "lead", false) && !json_get_bool(e->data, "surplus", false))
+                        strlist_append(loans, json_get_string(e->data, "volume"));
 }
 
 static int collect_all(Job *j, void *data, struct storaged_error *err)
@@ -442,6 +425,8 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
         int result = job_record_list(j, &temp_extension_record_kind, &temp_extensions, err);
 
         (void) data;
+        if (result >= 0)
+                note_task_loans(job_get_core(j), &temp_extensions);
         VEC_EACH (temp_extension, &temp_extensions) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 int r = collect(j, temp_extension->data, &why);
@@ -450,6 +435,12 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
                         result = r < 0 ? error_set(err, r, "%s", why.text) : r;
         }
         return result;
+}
+
+void temp_extension_return_soon(Core *c)
+{
+        background_task_reset_pause(c, &temp_extension_background_task);
+        background_task_schedule(c, &temp_extension_background_task, temp_extension_background_task.retry_first_usec);
 }
 
 /* --- returning the surplus space of a disk that its guest has trimmed, or whose guest has slowed down */
@@ -728,10 +719,10 @@ static int describe(const TempExtension *l, json_object *answer, json_object **r
         uint64_t size = json_get_uint(answer, "size", 0);
         AUTO(freep) char *warning = NULL;
 
-        if (size < json_get_uint(answer, "wanted", 0))
-                warning = xasprintf("storage '%s' can't hold '%s' at its full size: it has %" PRIu64
-                                    " MiB for now, and this task fails if the storage fills up",
-                                    l->storage, l->volname, size >> 20);
+        if (json_get_uint(answer, "most", 0) < json_get_uint(answer, "wanted", 0))
+                warning = xasprintf("storage '%s' can't hold '%s' at its full size: it can give it %" PRIu64
+                                    " MiB, and this task fails if the storage fills up",
+                                    l->storage, l->volname, json_get_uint(answer, "most", 0) >> 20);
         *ret = json_object_new_object();
         JSON_SET(*ret, J_UINT("size", size), J_STRING("warning", warning));
         return 0;
@@ -742,7 +733,7 @@ static int open_request(TempExtension *l, Job *j, const char *volid, struct stor
         const StorageConfig *s =
                 temp_extension_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
 
-        l->is_from_activator = true;
+        l->ignores_activator = true;
         if (s && !type_find_action(s->type, "thin-lend"))
                 return error_set(err, -EOPNOTSUPP, "storage '%s' has no thin disks", s->id);
         return s ? lock(l) : err->code;
@@ -760,10 +751,11 @@ int job_temp_extension_begin(Job *j, const char *volid, json_object **ret, struc
         l.is_of_daemon = r >= 0 && !volume_find_activator(l.records, c->node);
         if (r == 0)
                 r = save(&l, NULL);
-        if (r == 0)
-                r = extend(&l, &answer);
-        background_task_reset_pause(c, &temp_extension_background_task);
-        background_task_schedule(c, &temp_extension_background_task, temp_extension_background_task.retry_first_usec);
+        if (r == 0) {
+                thin_expect_writer(c, l.storage, l.volname);
+                r = act(&l, "thin-lend", NULL, NULL, &answer);
+        }
+        temp_extension_return_soon(c);
         if (r < 0)
                 return r;
         return describe(&l, answer, ret);

@@ -21,12 +21,13 @@ int job_temp_extension_end(Job *j, const char *volid, struct storaged_error *err
  */
 void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
 /*
- * Records that a running guest's disk is about to get a lead (rules.h). If the guest stops before it has used or
- * returned the lead, the volume is reduced once it is deactivated. Returns -EAGAIN if the volume has another temporary
- * extension.
+ * Records that a disk is about to get a lead or a loan (rules.h). What is left of that is returned once the disk is
+ * closed. Returns -EAGAIN if the volume has another temporary extension.
  */
 int job_temp_extension_note_lead(Job *j, const char *storage, const char *volname, struct storaged_error *err);
 /* Returns 1 if the volume has a temporary extension other than a lead. */
 int job_temp_extension_is_for_task(Job *j, const char *volid, struct storaged_error *err);
-/* Ends the temporary extensions of processes that have ended. */
+/* Has the background task look at the temporary extensions again, because a writer has begun or ended. */
+void temp_extension_return_soon(Core *c);
+/* Ends the temporary extensions of disks that were closed, and of processes that have ended. */
 extern const BackgroundTask temp_extension_background_task;

@@ -9,6 +9,17 @@ void thin_end_watch(Core *c);
 /* Whether this node's watcher knows that a running guest's volume is within its usual bound (rules.h). */
 bool thin_has_used_lead(const Core *c, const char *storage, const char *volname);
 
+/* What the watcher has seen of the programs, other than guests, that write to a volume. */
+enum thin_writing {
+        THIN_WRITER_NONE,
+        THIN_WRITER_OPEN,
+        THIN_WRITER_CLOSED,
+};
+
+enum thin_writing thin_get_writing(const Core *c, const char *storage, const char *volname);
+/* Makes the watcher forget the volume's earlier writers. */
+void thin_expect_writer(Core *c, const char *storage, const char *volname);
+
 struct Problems;
 void problems_of_thin_disks(struct Problems *list);
 /*

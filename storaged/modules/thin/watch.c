@@ -99,11 +99,11 @@ enum { STAT_READS, STAT_WRITES = 4, STAT_SECTORS_WRITTEN = 6, STAT_MAX };
 
 /*
  * Estimates the writes to a disk that uses the page cache, because the device's counters show them too late. Each page
- * that the guest's process has written counts as a write that may have allocated a new cluster of this disk.
+ * that the writing process has written counts as a write that may have allocated a new cluster of this disk.
  */
 static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
 {
-        uint64_t n_pages = guest_process_get_written((pid_t) d->guest->process.pid) / PAGE;
+        uint64_t n_pages = guest_process_get_written(d->guest ? (pid_t) d->guest->process.pid : d->writer.pid) / PAGE;
 
         if (n_pages > d->n_pages) {
                 d->fill.n_writes += n_pages - d->n_pages;
@@ -142,11 +142,13 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
         const bool was_written =
                 d->is_counted && stats[STAT_WRITES] > d->n_writes && stats[STAT_SECTORS_WRITTEN] >= d->n_sectors;
 
-        if (!d->guest && may_be_used)
+        const bool has_user = d->guest || d->writer.pid > 0;
+
+        if (!has_user && may_be_used)
                 thin_search_guests(c);
         d->tuning.has_io |= d->is_counted && may_be_used;
         d->fill.rate = thin_fade_rate(d->fill.rate, usec);
-        if (d->guest && was_written) {
+        if (has_user && was_written) {
                 uint64_t bytes = (stats[STAT_SECTORS_WRITTEN] - d->n_sectors) * SECTOR;
 
                 d->fill.n_writes += stats[STAT_WRITES] - d->n_writes;
@@ -160,7 +162,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
                 d->is_written = d->has_changed = true;
                 thin_module_state(c)->watch->busy_usec = now;
         }
-        const bool lacks_events = d->guest && !(d->guest->is_heard && d->alert[0]);
+        const bool lacks_events = d->guest ? !(d->guest->is_heard && d->alert[0]) : has_user;
         if (lacks_events && (d->is_cached || d->fill.is_blind))
                 count_cached(thin_module_state(c)->watch, d, now);
         if (d->fill.n_writes == 0) /* without writes, the image's end is still the one that the guest has reported */
@@ -207,7 +209,8 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
  */
 static bool needs_trace(const ThinDisk *d, uint64_t now)
 {
-        uint64_t spacing = thin_needs_poll(&d->fill, &d->storage->pace) ? THIN_POLL_USEC : SLOW_SPACING_USEC;
+        const bool is_pressing = d->fill.cannot_wait || thin_needs_poll(&d->fill, &d->storage->pace);
+        const uint64_t spacing = is_pressing ? THIN_POLL_USEC : SLOW_SPACING_USEC;
 
         if (!d->fill.is_blind || d->fill.size >= d->fill.limit)
                 return false;
@@ -276,10 +279,13 @@ static bool needs_growth(Core *c, const ThinDisk *d)
 {
         AUTO(freep) char *started = NULL;
         const ThinPace *pace = &d->storage->pace;
-        const bool is_resting = now_usec() < d->storage->rest_until_usec && !thin_is_urgent(&d->fill, pace);
+        const bool may_rest = !d->fill.cannot_wait && !thin_is_urgent(&d->fill, pace);
+        const bool is_resting = may_rest && now_usec() < d->storage->rest_until_usec;
         const bool is_wanted =
                 thin_get_lead(&d->fill, pace) > 0 || (thin_get_wanted(&d->fill, pace) > 0 && !is_resting);
 
+        if (d->writer.pid > 0) /* an image that can't be measured, such as a raw one, does not grow */
+                return d->measured_end > 0 && is_wanted;
         if (!d->guest || !d->is_written || !is_wanted)
                 return false;
         if (guest_process_get_start((pid_t) d->guest->process.pid, &started) != -ESRCH)
@@ -369,6 +375,7 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         VEC_EACH (d, &w->disks) {
                 plan_reduction(c, d, now);
                 plan_lead(d);
+                thin_plan_loan(c, d);
                 plan_disk(c, d, now);
         }
         VEC_EACH (s, &w->storages) {
@@ -476,8 +483,11 @@ void thin_end_watch(Core *c)
 {
         AUTO(freep) ThinWatch *w = TAKE(thin_module_state(c)->watch);
 
+        strlist_deinit(&thin_module_state(c)->task_loans);
         if (!w)
                 return;
+        (void) sd_event_source_disable_unref(w->opens);
+        VEC_DEINIT(&w->shortages);
         VEC_EACH (d, &w->disks)
                 free(d->failure);
         VEC_EACH (g, &w->guests)

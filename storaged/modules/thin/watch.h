@@ -7,6 +7,7 @@
  *   serve.c   for each storage: lists its active thin disks, and extends them
  *   poll.c    finds their guests, asks how far they have written, sets thresholds, and resumes them
  *   listen.c  hears the events of those thresholds
+ *   writers.c follows the other programs that write to them, such as qemu-img
  *   tune.c    has their guests cache the tables of large disks
  *   temp-extension.c    reduces a volume that has too much room
  *
@@ -55,10 +56,27 @@ typedef struct ThinGuest {
         bool is_stalled; /* paused by an I/O error, although its drives have free space */
 } ThinGuest;
 
+/* A process that has a thin disk open for writing, and is neither a guest nor a part of storaged. */
+typedef struct ThinWriter {
+        pid_t pid;     /* 0 if there is none */
+        char name[48]; /* "process 12 (qemu-img)" */
+} ThinWriter;
+
+/* A writer for which the volume group had no more space. */
+typedef struct ThinShortage {
+        ThinStorage *storage;
+        char volname[THIN_NAME_MAX];
+        ThinWriter writer;
+        uint64_t end_usec; /* it is reported until then, because the writer fails and ends at once */
+} ThinShortage;
+
 typedef struct ThinDisk {
         uint64_t device;
         ThinStorage *storage;
         ThinGuest *guest; /* the guest that has the disk open; or NULL */
+        ThinWriter writer; /* only while there is no guest */
+        int inotify_watch; /* reports that the device is opened or closed; 0 if there is none */
+        bool was_closed;   /* a writer has closed the device since its last temporary extension began */
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* the disk's name in threshold events; "" if no threshold is set */
         ThinFill fill;
@@ -100,6 +118,8 @@ typedef struct ThinWatch {
         VEC(ThinStorage *) storages;
         VEC(ThinGuest *) guests;
         VEC(ThinDisk) disks; /* sorted by device */
+        VEC(ThinShortage) shortages;
+        sd_event_source *opens; /* reads the disks' inotify watches; or NULL */
         ThinLane lanes[AGENT_MAX][THIN_LANES], listeners[AGENT_MAX];
         uint64_t counted_usec, busy_usec, searched_usec;
         unsigned n_changes; /* the number of LVM changes that workers are making */
@@ -135,8 +155,22 @@ void thin_guest_free(ThinGuest *g);
 /* Schedules a poll of the guest for the time `usec`, unless a poll is due earlier. */
 void thin_poll_guest(ThinGuest *g, uint64_t usec);
 void thin_poll(Core *c);
-/* Finds out which guests have the disks open. */
+/* Finds out which guests and other writers have the disks open. */
 void thin_search_guests(Core *c);
+/* The same with a shorter pause after the last search, for a device that has just been opened or closed. */
+void thin_search_soon(Core *c);
+/* Forgets what was measured under the disk's last user. */
+void thin_reset_disk(ThinDisk *d);
+
+/* --- writers.c: following the writers that are not guests */
+/* Has the kernel report when the disks are opened or closed. */
+void thin_watch_opens(Core *c);
+/* Sets the disk's writer to the one in `row`, which is {"pid", "name"} or NULL. */
+void thin_assign_writer(Core *c, ThinDisk *d, json_object *row);
+/* Decides whether the disk grows by loans. */
+void thin_plan_loan(Core *c, ThinDisk *d);
+/* Notes that the group has no space left for the disk's writer. */
+void thin_note_shortage(ThinWatch *w, const ThinDisk *d);
 
 /* --- listen.c: receiving the guests' write threshold events */
 void thin_listen(Core *c);

@@ -367,25 +367,41 @@ class Proxmox(RoomCase):
         self.assertEqual(self.pve(clone)[0].error, "")
         self.wait_returned()
 
+    def slow_copy(self, mib, device=None):
+        source = f'json:{{"driver":"null-co","size":{mib * MIB},"read-zeroes":true}}'
+        return f"qemu-img convert -n -S 0 -r 2M -t none -O qcow2 '{source}' {device or self.device}"
+
     def test_a_loan_that_is_too_small_grows_with_its_job(self):
         self.leave_free(200)
-        size = f"$(blockdev --getsize64 {self.device})"
-        self.job(4096, ("activate_volumes", [self.thin]), ("run_job", f"test {size} -lt {100 * MIB}"),
-                 ("run_job", f"qemu-io -c 'write 0 80M' {self.device} && until test {size} -gt {120 * MIB}; do sleep 1; done"),
-                 ("run_job", f"qemu-io -c 'write 80M 36M' {self.device}"))
+        pathlib.Path(self.lab.share, "copy").write_text(self.slow_copy(110))
+        self.job(4096, ("activate_volumes", [self.thin]), ("run_job", f"test $(blockdev --getsize64 {self.device}) -lt {100 * MIB}"),
+                 ("run_job", "sh /share/copy"))
         self.wait_returned()
 
-    def test_so_does_that_of_an_import_inside_pvedaemon(self):
-        self.leave_free(200)
+    def test_an_import_inside_pvedaemon_returns_its_room_when_the_disk_is_closed(self):
         calls = ("vdisk_alloc", "ibm", self.vmid, "qcow2", None, 4096 << 10), ("do_import", self.thin)
         self.sh("PVE_PROGRAM=pvedaemon " + shlex.join(pveplugin.command(*calls, top="/share/plugin")))
         self.sh(f"qemu-io -c 'write 0 80M' {self.device}")
-        wait_until(lambda: self.mib(self.thin) > 120, "a second loan", PATIENCE, 1)
-        self.sh(f"pvesm deactivate {self.thin}")
         self.wait_returned()
+        self.assertLess(self.mib(self.thin), 120)
 
-    def test_so_does_that_of_a_guest_that_arrives(self):
-        self.restart(1, NO_GROWTH)
+    def test_a_name_without_a_format_gives_a_raw_volume(self):
+        name = f"vm-{self.vmid}-pvc-1"
+        self.assertIn("qcow2", self.pve(("vdisk_alloc", "ibm", self.vmid, "qcow2", name, 8192))[0].error)
+        self.assertEqual(self.pve(("vdisk_alloc", "ibm", self.vmid, None, name, 8192))[0].error, "")
+        self.assertRegex(self.sh("pvesm list ibm"), f"ibm:{name} +raw")
+
+    def test_a_template_that_cannot_be_made_converts_no_disk(self):
+        template, guest = f"ibm:base-{self.vmid}-disk-0.qcow2", self.vmid + 5000
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 64M; pvesm template {self.thin}; pvesm clone {template} {guest}; pvesm alloc ibm {guest} '' 4M")
+        config = {"efidisk0": f"ibm:vm-{guest}-disk-1.qcow2", "scsi0": f"{template}/vm-{guest}-disk-0.qcow2"}
+        result, = self.pve(("make_template", guest, config))[0].result
+        self.assertIn("it is a linked clone", result["error"])
+        self.assertEqual(result["config"], config)
+        result, = self.pve(("make_template", guest, {"efidisk0": config["efidisk0"]}))[0].result
+        self.assertEqual(result["config"], {"efidisk0": f"ibm:base-{guest}-disk-1.qcow2", "template": 1})
+
+    def test_the_loan_of_a_guest_that_arrives_grows_too(self):
         self.leave_free(200)
         guest = Filler(self, self.thin, 1)
         self.addCleanup(guest.end, 1)
@@ -396,12 +412,12 @@ class Proxmox(RoomCase):
                              f" -qmp unix:{run}.qmp,server=on,wait=off -pidfile {run}.pid"))
         guest.qmp("nbd-server-start", 1, addr={"type": "unix", "data": {"path": f"{run}.nbd"}})
         guest.qmp("nbd-server-add", 1, device="virtio0", writable=True)
-        self.sh(f"qemu-io -f raw -c 'write 0 80M' nbd:unix:{run}.nbd:exportname=virtio0")
-        wait_until(lambda: self.mib(self.thin) > 120, "a second loan", PATIENCE, 1)
+        self.sh(f"qemu-io -f raw -c 'write 0 40M' nbd:unix:{run}.nbd:exportname=virtio0")
+        wait_until(lambda: self.mib(self.thin) > 100, "a second loan", PATIENCE, 1)
         guest.end(1)
         self.wait_returned()
 
-    def test_a_clone_keeps_its_room_until_its_process_ends(self):
+    def test_a_clone_keeps_its_room_over_a_restart_of_storaged(self):
         restart = "kill -9 $(cat /run/storaged.pid); PATH=/usr/local/bin:$PATH /share/node/storaged-up"
         self.assertEqual(self.job(512, ("activate_volumes", [self.thin]), ("run_job", restart),
                                   ("run_job", f"qemu-io -c 'write -P 4 0 80M' {self.device}")), "")
@@ -428,39 +444,40 @@ class Proxmox(RoomCase):
         self.sh(f"mkdir -p $(dirname {conf} {lock}); echo 'virtio0: {self.thin}' > {conf}")
         self.sh(f"(flock 9; : > /run/job; until {waits}; do sleep 0.2; done; echo 'lock: snapshot' >> {conf}) 9> {lock}")
         self.sh(f"while {waits}; do sleep 0.2; done")
-        self.assertGreater(self.mib(self.thin), 512)
+        self.assertGreater(self.mib(self.thin), 200)
         self.sh(f"sed -i /^lock/d {conf}")
         self.wait_returned()
-        self.assertLess(self.mib(self.thin), 256)
+        self.assertLess(self.mib(self.thin), 200)
 
     def test_the_guest_stays_unlocked_while_another_task_has_the_storage(self):
         conf, lock = f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf", f"/run/lock/qemu-server/lock-{self.vmid}.conf"
         busy = "/etc/pve/priv/lock/storage-ibm"
         self.sh(f"pvesm set ibm --shared 1; mkdir -p $(dirname {conf} {lock} {busy}); echo 'virtio0: {self.thin}' > {conf}")
         self.addCleanup(self.sh, f"rm -f {conf}; pvesm set ibm --shared 0")
-        self.job(512, ("activate_volumes", [self.thin]), ("run_job", f"until mkdir {busy} 2> /dev/null; do sleep 1; done"))
+        self.borrow_under_guest()
+        self.sh(f"until mkdir {busy} 2> /dev/null; do sleep 1; done; : > /run/job")
         try:
             self.sh(f"while flock -n {lock} true; do sleep 0.1; done")  # storaged tries to take the room back
             self.sh(f"flock -w 10 {lock} true")  # as long as Proxmox VE waits
-            self.assertGreater(self.mib(self.thin), 512)
+            self.assertGreater(self.mib(self.thin), 200)
         finally:
             self.sh(f"rmdir {busy}")
         self.wait_returned()
-        self.assertLess(self.mib(self.thin), 256)
+        self.assertLess(self.mib(self.thin), 200)
 
     def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
         self.restart(1, "loan.paused=kill")
         guest = self.borrow_under_guest()
         self.sh(": > /run/job")
         guest.wait_state("paused")
-        self.assertGreater(self.mib(self.thin), 512)
+        self.assertGreater(self.mib(self.thin), 200)
         self.restart(1, "lvm.thin.fit=stop")
         worker = self.sh("until pgrep --parent $(cat /run/storaged.pid) --runstates T; do sleep 1; done")
         self.assertEqual(guest.state(), "running")  # before LVM is asked to reduce the volume
-        self.assertGreater(self.mib(self.thin), 512)
+        self.assertGreater(self.mib(self.thin), 200)
         self.sh(f"kill -CONT {worker}")
         self.wait_returned()
-        self.assertLess(self.mib(self.thin), 256)
+        self.assertLess(self.mib(self.thin), 200)
         guest.finish()
         self.tell("after", self.sh("grep 'was paused for' /run/storaged.log"))
 
@@ -476,7 +493,7 @@ class Proxmox(RoomCase):
     def test_a_fleecing_image_borrows_only_ahead_of_its_data(self):
         name = f"vm-{self.vmid}-fleece-0"
         size = f"$(blockdev --getsize64 /dev/ibm/{name}.qcow2)"
-        self.assertEqual(self.job(800, ("activate_volumes", [f"ibm:{name}.qcow2"]), ("run_job", f"test {size} = {516 * MIB}"), name=name), "")
+        self.assertEqual(self.job(800, ("activate_volumes", [f"ibm:{name}.qcow2"]), ("run_job", f"test {size} -le {32 * self.STEP * MIB}"), name=name), "")
         self.wait_returned()
 
     def test_a_new_volume_has_its_device(self):

@@ -22,6 +22,7 @@ THIN = "ibm:vm-100-disk-0.qcow2"
 QEMU_SERVER = {
     "QemuServer": {
         "vm_start_nolock": "storecfg vmid conf params", "vmconfig_update_disk": "storecfg conf hotplug vmid opt value",
+        "template_create": "vmid conf disk",
         "clone_disk": "storecfg source dest", "register_qmeventd_handle": "vmid", "restore_vma_archive": "archive vmid user opts",
         "restore_proxmox_backup_archive": "archive vmid user options", "restore_external_archive": "provider archive vmid user options"},
     "QemuServer/Snapshot": {"qemu_volume_snapshot_delete": "vmid storecfg drive snap attached_deviceid running"},

@@ -71,10 +71,10 @@ class Trial(pvereplay.Replay):
         before = self.files()
         done = self.trial_of_sa("--target", "n3")
         self.assertEqual(done.rc, 0, done.out + done.err)
-        steps = "start,second writer,resize,snapshot,migration,migration back,rollback,snapshot deletion,backup,restore".split(",")
+        steps = "start,second writer,resize,snapshot,migration,migration back,rollback,snapshot deletion,backup,restore,other program".split(",")
         self.assertEqual(self.results(done), {**dict.fromkeys(steps, "passed"), "thin growth": "skipped"})
         self.assertIn(f"guest {FIRST_ID + 4} was refused the disk on n3", done.out)
-        self.assertIn("Storage 'sa' has passed 10 steps; 1 did not apply.", done.out)
+        self.assertIn("Storage 'sa' has passed 11 steps; 1 did not apply.", done.out)
         self.assertEqual((self.files(), done.err), (before, ""))
 
     def test_a_node_without_the_storage_and_a_backup_that_must_stay(self):

@@ -33,30 +33,21 @@ static void leads_take_a_quarter_of_the_spare_space_at_most(void **state)
         assert_in_range(spare, 6000, 7999);
 }
 
-static void a_disk_that_fits_well_borrows_its_full_size(void **state)
+static void a_task_begins_with_at_most_a_quarter_of_the_spare_space(void **state)
 {
         (void) state;
-        assert_int_equal(share_for_temp_extension(20, 0, 720, 800), 720);
-        assert_int_equal(share_for_temp_extension(20, 0, 721, 800), 410);
+        assert_int_equal(share_for_task(20, 220, 800), 220);
+        assert_int_equal(share_for_task(20, 5000, 800), 220);
+        assert_int_equal(share_for_task(20, 10, 800), 20);
 }
 
-static void a_short_temp_extension_grows_only_as_it_is_used(void **state)
+static void loans_use_up_the_spare_space_and_no_more(void **state)
 {
         (void) state;
-        assert_int_equal(share_for_temp_extension(410, 100, 5000, 410), 410);
-        assert_int_equal(share_for_temp_extension(410, 400, 5000, 410), 610);
-        assert_int_equal(share_ahead(320, 160, 320), 320);
-        assert_int_equal(share_ahead(320, 161, 320), 481);
-}
-
-static void a_temp_extension_stays_within_the_spare_space_and_the_limit(void **state)
-{
-        (void) state;
-        for (uint64_t end = 0; end <= 40; end++)
-                for (uint64_t limit = 32; limit < 100; limit++)
-                        for (uint64_t spare = 0; spare < 100; spare++)
-                                assert_in_range(share_for_temp_extension(32, end, limit, spare), 32,
-                                                MIN(limit, 32 + spare));
+        assert_int_equal(share_for_loan(800, 32, 4), 400);
+        assert_int_equal(share_for_loan(50, 32, 4), 32);
+        assert_int_equal(share_for_loan(18, 32, 4), 16);
+        assert_int_equal(share_for_loan(3, 32, 4), 0);
 }
 
 static void only_large_disks_get_their_tables_at_once(void **state)
@@ -78,9 +69,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_guest_leaves_space_for_the_others),
                 cmocka_unit_test(leads_take_a_quarter_of_the_spare_space_at_most),
-                cmocka_unit_test(a_disk_that_fits_well_borrows_its_full_size),
-                cmocka_unit_test(a_short_temp_extension_grows_only_as_it_is_used),
-                cmocka_unit_test(a_temp_extension_stays_within_the_spare_space_and_the_limit),
+                cmocka_unit_test(a_task_begins_with_at_most_a_quarter_of_the_spare_space),
+                cmocka_unit_test(loans_use_up_the_spare_space_and_no_more),
                 cmocka_unit_test(only_large_disks_get_their_tables_at_once),
         };
 

@@ -427,9 +427,33 @@ static void an_idle_guest_is_not_asked_for_ever_to_tune_its_disk(void **state)
         assert_true(thin_tuning_is_due(&t, hour + 60 * USEC_PER_SEC));
 }
 
+static void a_writer_that_cannot_wait_gets_room_ahead_of_its_writes(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 4096 * GIB, .end = MIB, .begin = MIB, .cannot_wait = true };
+
+        (void) state;
+        assert_int_equal(thin_get_wanted(&f, &pace), 4 * GIB + MIB);
+        for (; f.end < 1024 * GIB; f.end += 64 * MIB) {
+                f.size = thin_get_wanted(&f, &pace) ?: f.size;
+                assert_in_range(f.size - f.end, f.end > 32 * GIB ? 40 * GIB : 2 * GIB, 64 * GIB);
+        }
+}
+
+static void a_short_loan_is_renewed_only_as_it_is_used(void **state)
+{
+        ThinFill f = { .size = 5 * GIB, .limit = 64 * GIB, .end = 2 * GIB, .cannot_wait = true, .short_room = 3 * GIB };
+
+        (void) state;
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.end += GIB;
+        assert_true(thin_get_wanted(&f, &pace) > f.size);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_writer_that_cannot_wait_gets_room_ahead_of_its_writes),
+                cmocka_unit_test(a_short_loan_is_renewed_only_as_it_is_used),
                 cmocka_unit_test(the_margin_follows_the_rate_and_the_delay),
                 cmocka_unit_test(a_guest_always_has_room_for_ten_minutes),
                 cmocka_unit_test(ten_minutes_are_kept_as_soon_as_they_fit_the_bound),

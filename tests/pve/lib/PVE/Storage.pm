@@ -57,6 +57,7 @@ for my $name (keys %FUNCTIONS) {
     *{ qualify_to_ref($name) } = set_subname "PVE::Storage::$name", sub {
         my ($config, $volid, @args) = @_;
         my ($class, $id, $section, @volname) = $is_locked ? activate($config, $volid) : find($config, $volid);
+        $args[1] //= 'qcow2' if $name eq 'vdisk_alloc' && $section->{thin}; # the storage's default format
         my $call = sub { $class->$method($first eq 'id' ? ($id, $section) : ($section, $id), @volname, @args) };
 
         return $call->() if !$is_locked;
