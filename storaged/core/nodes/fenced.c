@@ -49,6 +49,21 @@ bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot)
         return then && *then && *boot && !str_eq(then, boot);
 }
 
+bool fenced_covers_volume(json_object *nodes, const char *node, const char *volid)
+{
+        json_object *entry = json_get(nodes, node);
+
+        if (!fenced_has(nodes, node) || !json_get(entry, "only"))
+                return fenced_has(nodes, node);
+        JSON_EACH (id, json_get(entry, "only"))
+                if (str_skip(str_skip(volid, json_object_get_string(id)) ?: "", ":"))
+                        return true;
+        JSON_EACH (held, json_get(entry, "held"))
+                if (str_eq(json_object_get_string(held), volid))
+                        return true;
+        return false;
+}
+
 bool fenced_is_automatic(json_object *nodes, const char *node)
 {
         return fenced_has(nodes, node) && json_get_int(json_get(nodes, node), "automatic", 0) == 1;

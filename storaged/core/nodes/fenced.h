@@ -39,5 +39,10 @@ bool fenced_is_proven(json_object *nodes, const char *node, const char *storage)
 bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot);
 /* If the node's fence is limited to some storages, removes the others from the list, and returns true. */
 bool fenced_limit_storages(json_object *nodes, const char *node, StrList *storages);
+/*
+ * Whether the node's fence forbids it the volume. A fence that is limited to some storages also covers the volumes that
+ * the node held elsewhere, because their guests may have been taken over.
+ */
+bool fenced_covers_volume(json_object *nodes, const char *node, const char *volid);
 /* Whether the node is fenced automatically, and no administrator has fenced it since. */
 bool fenced_is_automatic(json_object *nodes, const char *node);

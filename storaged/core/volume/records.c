@@ -233,15 +233,20 @@ static int load_leases(Core *c, void *data, struct storaged_error *err)
 }
 
 /*
- * Tells whether this node is fenced. An unreadable record counts as no, because the storages refuse a fenced node
- * anyway.
+ * Tells whether this node is fenced from the volume. An unreadable record counts as no, because the storages refuse a
+ * fenced node anyway.
  */
-static bool is_fenced(const Core *c)
+static bool is_fenced(const Core *c, VolumeRecords *v)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO_JSON *fenced = NULL;
 
-        return fenced_load(&c->paths, &fenced, NULL) >= 0 && fenced_has(fenced, c->node);
+        if (fenced_load(&c->paths, &fenced, NULL) < 0)
+                return false;
+        EACH_ID (id, v)
+                if (fenced_covers_volume(fenced, c->node, id->volid))
+                        return true;
+        return false;
 }
 
 static int load_all(Core *c, void *data, struct storaged_error *err)
@@ -255,7 +260,7 @@ static int load_all(Core *c, void *data, struct storaged_error *err)
         EACH_ID (id, v)
                 if (!v->is_shared_disk)
                         v->is_shared_disk = TRY(shared_disk_get(&c->paths, id->volid, err)) > 0;
-        v->is_fenced = is_fenced(c);
+        v->is_fenced = is_fenced(c, v);
         return 0;
 }
 

@@ -298,9 +298,14 @@ void job_fence_before_takeover(Job *j, const char *node, const char *storage)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *fenced = NULL;
 
-        /* A fence that has failed there has its alarm already. Each further volume would wait for it again. */
-        if (job_fenced_read(j, &fenced, &err) < 0 ||
-            (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage)))
+        if (job_fenced_read(j, &fenced, &err) < 0)
+                return;
+        /*
+         * A fence that has failed there has its alarm already, and each further volume would wait for it again. One that
+         * is still being made is awaited, by its lock.
+         */
+        const bool is_being_made = str_eq(json_get_string(json_get(fenced, node), "state"), "fencing");
+        if (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage) && !is_being_made)
                 return;
         strlist_append(&storages, storage);
         if (list_liftable(j, node, &storages, &liftable, &err) < 0 || liftable.n == 0)

@@ -31,9 +31,9 @@ static bool is_by_device(json_object *view, const char *path)
                is_by_kernel_name(view, str_skip(path, "/dev/"));
 }
 
-static bool is_affected(const Guest *g, const DiskRef *n, json_object *lun, enum lun_change change)
+/* `view` has the LUN's names on the guest's node, or is NULL. */
+static bool is_affected(const DiskRef *n, json_object *lun, json_object *view, enum lun_change change)
 {
-        json_object *view = json_get(json_get(lun, "nodes"), g->node);
         const char *wwid = json_get_string(lun, "wwid") ?: "";
         char path[2 * WWID_SIZE], *partition;
 
@@ -51,12 +51,36 @@ static bool is_affected(const Guest *g, const DiskRef *n, json_object *lun, enum
                wwid_is_same(path, wwid);
 }
 
-bool lun_is_of_guest(json_object *lun, const Inventory *guests)
+/*
+ * Whether the path means the same LUN on each node: an alias from multipath.conf, or the address of an iSCSI target.
+ * Names such as mpatha and sdb are given out by each node for itself.
+ */
+static bool is_same_everywhere(const char *path)
+{
+        if (str_skip(path, "/dev/disk/by-path/ip-"))
+                return true;
+        return str_skip(path, "/dev/mapper/") && !str_skip(path, "/dev/mapper/mpath");
+}
+
+static bool is_by_link(json_object *lun, const char *path)
+{
+        char target[PATH_MAX] = "";
+
+        return str_skip(path, "/dev/disk/by-path/") && readlink(path, target, sizeof(target) - 1) > 0 &&
+               is_by_kernel_name(lun, str_skip(target, "../../"));
+}
+
+bool lun_is_of_guest(json_object *lun, const char *node, const Inventory *guests)
 {
         INVENTORY_EACH (g, guests)
-                GUEST_EACH_DISK_REF (n, g)
-                        if (is_affected(g, n, lun, LUN_TAKEN))
+                GUEST_EACH_DISK_REF (n, g) {
+                        const bool has_our_names = n->path && (str_eq(g->node, node) || is_same_everywhere(n->path));
+
+                        if (is_affected(n, lun, has_our_names ? lun : NULL, LUN_TAKEN))
                                 return true;
+                        if (has_our_names && is_by_link(lun, n->path))
+                                return true;
+                }
         return false;
 }
 
@@ -68,7 +92,7 @@ int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struc
 
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && is_affected(g, n, lun, change))
+                        if (r >= 0 && is_affected(n, lun, json_get(json_get(lun, "nodes"), g->node), change))
                                 r = error_set(
                                         err, -EBUSY,
                                         PUBLIC_MSG(

@@ -16,4 +16,4 @@ enum lun_change {
 /* Fails with -EBUSY if the change would take a disk from a guest. `lun` is a row of job_luns(), or NULL. */
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err);
 /* Whether one of these guests has the LUN as a disk. */
-bool lun_is_of_guest(json_object *lun, const Inventory *guests);
+bool lun_is_of_guest(json_object *lun, const char *node, const Inventory *guests);

@@ -9,6 +9,7 @@
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/volume/held.h"
+#include "core/volume/lapse.h"
 #include "core/volume/lock.h"
 #include "core/volume/records.h"
 #include "core/volume/state.h"
@@ -115,6 +116,9 @@ static int follow_lease(Job *j, json_object *lun, const StrList *leased, struct 
         VEC_EACH (one, leased)
                 if (luns_is_volume(lun, *one))
                         volid = *one;
+        /* The holder may have the lease only because nobody has asked for it since its guest gave the LUN up. */
+        if (TRY(is_held_elsewhere(j, volid, err)) > 0)
+                TRY(job_lapse_ask(j, volid, err));
         if (TRY(is_held_elsewhere(j, volid, err)) == 0)
                 return record_exists(&c->paths, &read_only_lun_record_kind, json_get_string(lun, "wwid")) > 0
                                ? set_read_only(c, lun, false, err)
@@ -136,7 +140,7 @@ static int protect_all(Job *j, json_object *luns, struct storaged_error *err)
         TRY(read_guests(j, &guests, err));
         JSON_EACH (lun, luns)
                 TRY(set_mark(c, &guest_lun_record_kind, json_get_string(lun, "wwid"),
-                             lun_is_of_guest(lun, &guests) && !has_group_of_storage(c, lun), err));
+                             lun_is_of_guest(lun, c->node, &guests) && !has_group_of_storage(c, lun), err));
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && storage_has_whole_luns(c->config->storages[i]))
                         strlist_append(&leased.storages, c->config->storages[i]->id);

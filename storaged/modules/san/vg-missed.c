@@ -8,6 +8,7 @@
 #include "core/storage/action.h"
 #include "core/volume/records.h"
 #include "core/volume/state.h"
+#include "modules/guest/inventory.h"
 #include "modules/guest/outage.h"
 #include "modules/san/module-state.h"
 #include "modules/san/vg-stray.h"
@@ -21,12 +22,23 @@ static bool is_writable(json_object *row)
         return json_get(row, "pvmove") && !json_get_bool(json_get(row, "pvmove"), "read-only", false);
 }
 
-static bool holds_lease(Job *j, const char *volid)
+/* Which node may have written to a volume last, according to its lease. */
+enum last_writer {
+        WRITER_HERE,      /* this node has the lease, and no migration is under way */
+        WRITER_UNLEASED,  /* no node has a lease */
+        WRITER_ELSEWHERE, /* another node has it or is about to get it, the disk is shared, or the lease is unreadable */
+};
+
+static enum last_writer find_last_writer(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *records = NULL;
 
-        return job_read_lease(j, volid, &records, &ignored) >= 0 && volume_is_held_by(records, job_get_core(j)->node);
+        if (job_read_records(j, volid, &records, &ignored) < 0 || records->is_shared_disk || volume_get_target(records))
+                return WRITER_ELSEWHERE;
+        if (volume_is_free(records))
+                return WRITER_UNLEASED;
+        return volume_is_held_by(records, job_get_core(j)->node) ? WRITER_HERE : WRITER_ELSEWHERE;
 }
 
 void job_missed_pause(Job *j, const char *storage, json_object *rows, json_object *published)
@@ -50,10 +62,12 @@ void job_missed_pause(Job *j, const char *storage, json_object *rows, json_objec
                         log_warning("can't pause the guests of volume '%s': %s", volid, err.text);
                 /*
                  * No other node activates a published volume. If this node has published it while it had the lease, the
-                 * old extents therefore have the newest data. Otherwise a guest may have run elsewhere since.
+                 * old extents therefore have the newest data, unless a migration that had begun takes the lease away.
                  */
-                if (json_get(json_find_row(published, "lv", json_get_string(row, "lv")), "leased") ||
-                    holds_lease(j, volid))
+                const enum last_writer writer = find_last_writer(j, volid);
+                const bool was_leased = json_get(json_find_row(published, "lv", json_get_string(row, "lv")), "leased");
+
+                if (writer == WRITER_HERE || (was_leased && writer == WRITER_UNLEASED))
                         JSON_SET(row, J_BOOL01("leased", true));
         }
 }
@@ -105,8 +119,16 @@ static bool can_repair(Job *j, const char *volid, json_object *row)
                 return false;
         if (!is_writable(row))
                 return true;
-        return json_get(row, "leased") &&
-               (json_get_bool(row, "closed", false) || job_outage_pause_on_volume(j, volid, &ignored) > 0);
+        const enum last_writer writer = find_last_writer(j, volid);
+        const bool is_closed = json_get_bool(row, "closed", false);
+        /* A guest of Proxmox VE on a storage that is not managed has no lease, but it runs on one node only. */
+        const bool is_of_pve = writer == WRITER_UNLEASED && !is_closed && inventory_has_file(job_get_core(j), GUEST_QM);
+
+        if (writer == WRITER_ELSEWHERE)
+                return false;
+        if (!json_get(row, "leased") && !is_of_pve)
+                return false;
+        return is_closed || job_outage_pause_on_volume(j, volid, &ignored) > 0;
 }
 
 void job_missed_repair(Job *j, const char *storage, json_object *rows)

@@ -208,7 +208,7 @@ static void report_moving(Problems *list, const char *storage, const char *lv)
 
         p.remedy =
                 "wait for the end of the move, or end it with `pvmove --abort`; storaged then repairs the volume, and "
-                "resumes the guest";
+                "resumes the guest. A shared disk is not repaired: copy it to another storage with `pvesm move`";
         p.alarm.text = problem_text(list, "%s; %s", summary, p.remedy);
         problem_add(list, &p, "%s", summary);
 }

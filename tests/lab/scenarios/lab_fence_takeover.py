@@ -18,13 +18,18 @@ class Takeover(FenceWords, LabCase):
 
     def test_the_node_is_fenced_first_and_unfenced_when_it_has_ended_its_old_guest(self):
         self.create_group("none")
-        cluster.restart_storaged(self.lab, 1, "--gone-after 5")
-        taken, kept = self.alloc(3, 100), self.alloc(3, 101)
+        cluster.restart_storaged(self.lab, 1, "--gone-after 5", "cutoff.noted=stop@1")
+        cluster.restart_storaged(self.lab, 2, "--gone-after 5")
+        taken, kept, second = self.alloc(3, 100), self.alloc(3, 101), self.alloc(3, 102)
+        self.must(3, f"pvesm activate {second} && pvesm add dir nas --path /run/nas --content images --shared 1")
         self.start_guest("taken", taken)
         self.start_guest("kept", kept)
         self.fault("path-down", 3, 1)
         cluster.wait_quorum(self.lab, 1, True, (1, 2))
-        wait_until(lambda: self.on(1, f"pvesm activate {taken} --force", timeout=180)[0] == 0, "the takeover", 180, 2)
+        self.must(1, f"setsid sh -c 'until pvesm activate {taken} --force; do sleep 2; done; touch /run/taken' > /dev/null 2>&1 < /dev/null &")
+        wait_until(lambda: self.on(2, "grep 'not finished' /etc/pve/priv/storaged/fencing/state.json")[0] == 0, "the fence begins", 180, 1)
+        self.assertEqual(self.on(2, f"timeout 15 pvesm activate {second} --force")[0], 124, "a second takeover waits for the fence")
+        self.must(1, "pkill -CONT -F /run/storaged.pid; until test -e /run/taken; do sleep 1; done", timeout=180)
         self.assertEqual([self.writable_paths(n) for n in ALL], [4, 4, 0])
         wait_until(lambda: "node-fenced" in self.must(2, "pvesm alarm list"), "the alarm", 30, 1)
 
@@ -33,6 +38,7 @@ class Takeover(FenceWords, LabCase):
         wait_until(lambda: self.on(3, "pgrep -f 'name [t]aken'")[0] != 0, "n3 ends its old instance", 180, 1)
         wait_until(lambda: "this node is fenced" in self.on(3, "pvesm status")[1], "n3 shows the fence", 60, 1)
         self.assertEqual(self.writable_paths(3), 0)
+        self.must(3, "pvesm alloc nas 103 '' 1M && pvesm activate nas:103/vm-103-disk-0.raw")  # the fence is limited to ibm
         self.must(3, "pkill -F /run/reader.pid")
         wait_until(lambda: self.fencing()["n3"]["state"] == "unfenced", "n3 is unfenced", 180, 2)
         self.assertEqual(self.writable_paths(3), 4)

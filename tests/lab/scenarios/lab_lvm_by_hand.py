@@ -70,6 +70,26 @@ class ByHand(ThinCase):
         self.run_on(1, f"pvesm activate {volume}; qemu-io -f raw -t none -c 'read -P 7 0 1M' /dev/ibm/vm-302-disk-0; pvesm deactivate {volume}")
         self.free(1, volume)
 
+    def test_pvmove_repairs_no_volume_that_has_migrated_meanwhile(self):
+        volume, device = self.raw_volume_on_lun_2(309), "/dev/ibm/vm-309-disk-0"
+        self.start_guest("left", volume, "raw")
+        self.run_on(2, "/share/node/guest qmp left cont")
+        self.write("left", 7)
+        self.run_on(2, f"pvesm migrate prepare {volume} --target n1")
+        self.run_on(1, f"pvesm activate {volume}")
+        self.run_on(1, f"setsid pvmove -i +999 {san.device(2)} > /dev/null 2>&1 < /dev/null & echo $! > /run/pvmove.pid;"
+                       "until dmsetup status ibm-pvmove0 2>&1 | grep -E ' ([0-9]+)/\\1 '; do sleep 1; done; pkill -F /run/pvmove.pid")
+        wait_until(lambda: self.state("left") == "paused", "the guest is paused", 90, 1)
+        self.run_on(1, f"setsid sleep 600 < {device} > /dev/null 2>&1 & echo $! > /run/holder.pid")
+        self.run_on(2, f"/share/node/guest end left; pvesm migrate commit {volume}; pkill -STOP -F /run/storaged.pid")
+        self.run_on(1, f"pvmove -i1; qemu-io -f raw -t none -c 'write -P 9 0 1M' {device}")
+        self.run_on(2, "pkill -CONT -F /run/storaged.pid")
+        for _ in range(3):  # each look at the problems would begin the repair
+            self.assertIn("vm-309-disk-0", self.on(2, "pvesm doctor")[1])
+        self.run_on(1, f"qemu-io -f raw -t none -c 'read -P 9 0 1M' {device}; pkill -F /run/holder.pid")
+        self.assertNotIn(f"'{volume}' has followed pvmove", self.run_on(2, "cat /run/storaged.log"))
+        self.run_on(1, f"pvesm deactivate {volume}; pvesm free {volume}")
+
     def test_a_pvmove_that_was_too_quick_to_be_seen_is_repaired_too(self):
         volume = self.raw_volume_on_lun_2(308)
         self.start_guest("late", volume, "raw")

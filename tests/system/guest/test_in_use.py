@@ -184,7 +184,7 @@ class Rollback(DaemonTest):
             wait_until(hold.exists, "the first disk is being merged")
             try:
                 others = [self.d.pvesm("guest", "snapshot", verb, "100", name, check=False, timeout=10)
-                          for verb, name in (("remove", "before"), ("add", "later"), ("snapshot", "rollback", "kept"))]
+                          for verb, name in (("remove", "before"), ("add", "later"), ("rollback", "kept"))]
             finally:
                 hold.unlink()
             first.result()
@@ -303,7 +303,7 @@ class OneNode(Refusals, DaemonTest):
             self.all_refused(self.d, [("free", volid)], f"is in use by guest 100 ({slot})")
         self.assertTrue(os.path.exists(hook))
         for volid, slot in ((unused, "unused0"), (unplugged, "scsi1")):  # as Proxmox VE does while the guest runs
-            self.assertIn(f"as {slot}", self.d.pvesm("free", volid).err)
+            self.assertIn(f"as {slot}", self.d.pvesm("free", volid, "--force").err)
 
     def test_a_shared_disk_does_not_confuse_guests(self):
         os.unlink(self.root + "/usr/sbin/qm")
@@ -320,7 +320,7 @@ class OneNode(Refusals, DaemonTest):
             s.bind(f"\0{self.root}/var/lib/lxc/200/command")
             self.all_refused(self.d, [("free", raw), ("resize", raw, "8M"), ("deactivate", raw)], "is in use by guest 200 (rootfs)")
             self.all_refused(self.d, [("free", bound)], "is in use by guest 200 (mp0)")
-        self.d.pvesm("free", raw)
+        self.d.pvesm("free", raw, "--force")
 
     def test_another_storage_on_the_same_directory_is_no_way_around(self):
         self.d.add_dir("twin", self.path.split("/images/")[0])
@@ -401,9 +401,9 @@ class OneNode(Refusals, DaemonTest):
         base = self.volid.replace("vm-", "base-")
         clone = self.d.post(self.d.at("st", "/clone"), volume=base, vmid=101, sync=1)
         self.conf(f"scsi0: {clone}\n", 101)
-        self.all_refused(self.d, [("free", base)], "linked clone")
-        self.d.pvesm("free", clone)
-        self.d.pvesm("free", base)
+        self.all_refused(self.d, [("free", base, "--force")], "linked clone")
+        self.d.pvesm("free", clone, "--force")
+        self.d.pvesm("free", base, "--force")
 
     def test_a_template_stays_while_an_unlisted_disk_may_exist(self):
         self.d.pvesm("template", self.volid)
@@ -487,9 +487,15 @@ class OneNode(Refusals, DaemonTest):
         self.d.post(self.d.at("st", "/template"), volume=self.volid, update_guest=0, sync=1)
         self.assertEqual(conf.read_text(), text)
 
-    def test_free_warns_of_a_stopped_guest(self):
+    def test_the_removals_of_proxmox_ve_get_no_warning(self):
         self.conf(f"scsi3: {self.volid}\n")
-        r = self.d.pvesm("free", self.volid)
+        self.d.request("DELETE", self.d.at("st", "/content/" + self.volid.replace("/", "%2F")) + "?reclaim=1&sync=1")
+        self.assertNotIn(self.volid, self.d.pvesm("list", "st").out)
+        self.assertNotIn("still has volume", self.d.log())
+
+    def test_a_forced_free_warns_of_a_stopped_guest(self):
+        self.conf(f"scsi3: {self.volid}\n")
+        r = self.d.pvesm("free", self.volid, "--force")
         self.assertEqual(r.out, f"Removed volume '{self.volid}'\n")
         self.assertIn(f"guest 100 on node n1 still has volume '{self.volid}' as scsi3", r.err)
 
@@ -637,7 +643,7 @@ class OneNode(Refusals, DaemonTest):
     def test_doctor_reports_a_missing_volume(self):
         self.conf(f"scsi0: {self.volid}\nunused0: gone:vm-100-disk-0\n")
         self.d.pvesm("status")
-        self.d.pvesm("free", self.volid)
+        self.d.pvesm("free", self.volid, "--force")
         self.assertEqual(self.findings(), [
             ("GUEST_VOLUME_MISSING", "error", f"guest 100 has '{self.volid}' as scsi0, but there is no such volume"),
             ("GUEST_VOLUME_MISSING", "warning", "guest 100 has 'gone:vm-100-disk-0' as unused0, but there is no such volume")])
