@@ -360,7 +360,7 @@ def rename(w, step, hold):
 def free(w, step, hold):
     """The disk of a stopped guest may be freed. If it was in use, the model keeps it, and the next check misses it."""
     path = is_alone(w, step) and w.guest.path(step.disk)
-    w.sh(w.node_of(step), f"pvesm free {w.volume_of(step)}")
+    w.sh(w.node_of(step), f"pvesm free {w.volume_of(step)} --force")
     checks.has_effect(not path or path not in w.site.images(), "the image is still there")
     if not w.guest.nodes and step.disk not in w.overlays:
         del w.disks[step.disk]

@@ -5,6 +5,8 @@
  */
 #include "modules/san/lun-guests.h"
 
+#include <limits.h>
+
 #include "modules/guest/inventory.h"
 #include "modules/san/lun.h"
 #include "wire/json-rows.h"

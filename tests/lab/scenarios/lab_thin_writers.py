@@ -61,8 +61,7 @@ class Writers(ThinCase):
     def test_a_reader_gets_nothing_and_an_idle_writer_little(self):
         self.new_disk()
         self.hold_open("--read-only")
-        self.sh(f"qemu-img convert -n -r 4M --image-opts driver=raw,size={20 * MIB},file.filename=nbd:unix:/run/nbd.sock"
-                " --target-image-opts driver=null-co")
+        self.sh("qemu-io -r -f raw " + "-c 'read -q 0 4M' -c 'sleep 1000' " * 5 + "nbd:unix:/run/nbd.sock")
         self.assertEqual(self.mib(), 256)
         self.close()
         self.hold_open()
@@ -120,7 +119,7 @@ class Writers(ThinCase):
     def test_a_copy_to_an_inactive_volume_is_kept(self):
         self.new_disk()
         volume = f"ibm:vm-{self.vmid}-disk-1"
-        self.sh(f"pvesm alloc ibm {self.vmid} vm-{self.vmid}-disk-1 8M")
+        self.sh(f"pvesm alloc ibm {self.vmid} vm-{self.vmid}-disk-1 8M; lvchange -ky ibm/vm-{self.vmid}-disk-1")
         for path in (f"/dev/ibm/vm-{self.vmid}-disk-1", f"/dev/mapper/ibm-vm--{self.vmid}--disk--1"):
             self.sh(f"lvchange -ay ibm/vm-{self.vmid}-disk-1; echo RESTORED > {path}")
             for _ in range(2):
@@ -131,7 +130,7 @@ class Writers(ThinCase):
     def test_a_raw_image_over_a_qcow2_volume_is_called_that(self):
         self.new_disk()
         self.sh(f"yes | dd of={self.device} bs=1M count=4 iflag=fullblock conv=fsync status=none; pvesm deactivate {self.volume}")
-        self.refused(1, f"pvesm activate {self.volume}", "a raw image was written over it")
+        self.refused(1, f"pvesm snapshot {self.volume} s1", "a raw image was written over it")
 
 
 if __name__ == "__main__":
