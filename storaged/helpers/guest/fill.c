@@ -93,7 +93,7 @@ static int find_writers(json_object *asked, json_object *users)
 
         if (!asked)
                 return 0;
-        json_object_object_foreach(asked, device, ignored) {
+        json_object_object_foreach (asked, device, ignored) {
                 (void) ignored;
                 if (!json_get(json_get(users, "devices"), device))
                         JSON_SET(unused, J_BOOL01(device, true));

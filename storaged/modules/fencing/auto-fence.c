@@ -301,8 +301,8 @@ void job_fence_before_takeover(Job *j, const char *node, const char *storage)
         if (job_fenced_read(j, &fenced, &err) < 0)
                 return;
         /*
-         * A fence that has failed there has its alarm already, and each further volume would wait for it again. One that
-         * is still being made is awaited, by its lock.
+         * A fence that has failed there has its alarm already, and each further volume would wait for it again. One
+         * that is still being made is awaited, by its lock.
          */
         const bool is_being_made = str_eq(json_get_string(json_get(fenced, node), "state"), "fencing");
         if (fenced_has(fenced, node) && fenced_get_row(fenced, node, storage) && !is_being_made)

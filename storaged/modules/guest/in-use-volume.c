@@ -258,7 +258,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                         return in_use_refuse_configured(guest, n, g->volid, err);
                 if (verdict == IN_USE_WARN && intent == IN_USE_FREE && !may_free_named_disk(g->request))
                         return in_use_refuse_unforced(guest, n, g->volid, err);
-                const bool is_removal_by_pve = intent == IN_USE_FREE && json_get_bool(g->request->args, "reclaim", false);
+                const bool is_removal_by_pve =
+                        intent == IN_USE_FREE && json_get_bool(g->request->args, "reclaim", false);
                 if (verdict == IN_USE_WARN && !is_removal_by_pve &&
                     str_printf(
                             &line,

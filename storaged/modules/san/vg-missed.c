@@ -26,7 +26,8 @@ static bool is_writable(json_object *row)
 enum last_writer {
         WRITER_HERE,      /* this node has the lease, and no migration is under way */
         WRITER_UNLEASED,  /* no node has a lease */
-        WRITER_ELSEWHERE, /* another node has it or is about to get it, the disk is shared, or the lease is unreadable */
+        WRITER_ELSEWHERE, /* another node has it or is about to get it, the disk is shared, or the lease is unreadable
+                           */
 };
 
 static enum last_writer find_last_writer(Job *j, const char *volid)

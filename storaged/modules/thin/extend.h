@@ -22,7 +22,7 @@ typedef struct ThinCall {
          * With is_for_guest: the disk still has free space, so the extension must not use the volume group's reserve.
          */
         bool is_early;
-        bool is_loan; /* with is_for_guest: the writer can't wait, and gets none of the volume group's reserve */
+        bool is_loan;     /* with is_for_guest: the writer can't wait, and gets none of the volume group's reserve */
         bool is_outgrown; /* the image needs more space than the full size that is recorded in LVM */
         bool has_locks;   /* the storage has its own locks, so the cluster's lock is needed only during a migration */
         /*

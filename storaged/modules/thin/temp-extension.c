@@ -90,8 +90,9 @@ static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
 
-        JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("daemon", l->is_of_daemon), J_BOOL01("surplus", l->is_surplus),
-                 J_IF(l->is_lead, J_BOOL01("lead", true)), J_STRING("paused", paused ? paused->started : NULL));
+        JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("daemon", l->is_of_daemon),
+                 J_BOOL01("surplus", l->is_surplus), J_IF(l->is_lead, J_BOOL01("lead", true)),
+                 J_STRING("paused", paused ? paused->started : NULL));
         return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
 

@@ -73,7 +73,7 @@ typedef struct ThinShortage {
 typedef struct ThinDisk {
         uint64_t device;
         ThinStorage *storage;
-        ThinGuest *guest; /* the guest that has the disk open; or NULL */
+        ThinGuest *guest;  /* the guest that has the disk open; or NULL */
         ThinWriter writer; /* only while there is no guest */
         int inotify_watch; /* reports that the device is opened or closed; 0 if there is none */
         bool was_closed;   /* a writer has closed the device since its last temporary extension began */

@@ -76,7 +76,8 @@ void thin_watch_opens(Core *c)
                 if (d->inotify_watch > 0)
                         continue;
                 (void) snprintf(path, sizeof(path), "/dev/dm-%u", minor(d->device));
-                const int watch = inotify_add_watch(sd_event_source_get_io_fd(w->opens), path, IN_OPEN | IN_CLOSE_WRITE);
+                const int watch =
+                        inotify_add_watch(sd_event_source_get_io_fd(w->opens), path, IN_OPEN | IN_CLOSE_WRITE);
                 d->inotify_watch = watch > 0 ? watch : 0;
         }
 }
