@@ -237,21 +237,6 @@ def guest_writes(w, guest, check="keeps-running"):
     witness_is_content(w)
 
 
-def recreate_on_node(w, n, storage, name, check):
-    """With two votes, a lone node refuses a volume that the other side could give to a guest, too. So the node has to create it."""
-    path = Path(w.site.path_of(storage, name))
-    command = f"pvesm alloc {w.ids[storage]} 200 {path.name} {path.stat().st_size >> 10}"
-
-    def allocate():
-        try:
-            w.sh(n, command)
-        except Refused as e:
-            raise Violation(check, f"n{n} can't create a disk for an unrelated guest: {e}") from None
-
-    path.unlink()
-    insist(w.patience, allocate)  # a lost node may have the storage's lock, until it expires
-
-
 def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullcontext):
     """At the first try, on a storage that the guest uses. `surround` is called with that storage, for the context of the start."""
     guest = w.new_guest(200, "bystander")
@@ -261,8 +246,6 @@ def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullco
         return
     try:
         with w.site.spare_volume(storage) as name:
-            if "two-node" in w.history.options:
-                recreate_on_node(w, n, storage, name, check)
             guest.define(n, {"z": f"{w.ids[storage]}:{name}"})
             with surround(storage):
                 guest.start()
@@ -270,6 +253,9 @@ def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullco
             guest.stop()
             guest.undefine()
     except Refused as e:
+        if "two-node" in w.history.options and w.cures and "`pvecm expected 1`" in str(e):  # a lone node needs proof
+            w.eventually(guest.undefine)
+            return
         raise Violation(check, f"while {circumstance}, an unrelated guest fails on n{n}: {e}") from None
 
 

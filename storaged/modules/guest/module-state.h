@@ -18,7 +18,6 @@ typedef struct GuestModuleState {
         struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
         json_object *lost_nodes;    /* when each other node was last seen and observed (claim/pve-ha.c) */
         json_object *frozen;        /* the guests that could not be thawed, by their ids (frozen.h) */
-        StrList created_alone;      /* the volumes that this node has created without a majority (agreed-guests.h) */
         struct Removal *removals;   /* the guests whose disks are being checked or taken away (hot-plug/removal.c) */
         json_object *plugged_disks; /* each running guest's disks in its last status file (hot-plug/removal.c) */
         json_object *tuned_files;   /* each process's fingerprints of its large qcow2 files (large-files.h) */

@@ -6,7 +6,6 @@
 #include "base/try.h"
 #include "core/module.h"
 #include "core/problem/problem.h"
-#include "modules/guest/agreed-guests.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/claim/double-use.h"
@@ -80,7 +79,6 @@ static void deinit_module(Core *c)
 {
         (void) sd_event_source_disable_unref(TAKE(guest_module_state(c)->definitions_watch));
         json_object_put(TAKE(guest_module_state(c)->frozen));
-        strlist_deinit(&guest_module_state(c)->created_alone);
         strlist_deinit(&guest_module_state(c)->dead_maps);
         json_object_put(TAKE(guest_module_state(c)->being_paused));
         json_object_put(TAKE(guest_module_state(c)->moved_volumes));
@@ -116,7 +114,7 @@ const Module guest_module = {
                 &pve_ha_background_task, &double_use_background_task, &rename_background_task,
                 &resume_background_task, &ceph_login_background_task, &configs_background_task,
                 &definitions_background_task, &superseded_background_task, &publish_running_background_task,
-                &follow_background_task, &lone_side_background_task, &agreed_guests_background_task),
+                &follow_background_task, &lone_side_background_task),
         .records = guest_record_kinds,
         .problem_checks = problem_checks,
         .state = &state,

@@ -164,16 +164,6 @@ const RecordKind node_loss_record_kind = {
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
 };
 
-const RecordKind agreed_guests_record_kind = {
-        .place = RECORD_ON_NODE,
-        .path = "agreed-guests.json",
-        ABOUT("0.6.0", "The cluster's guests and their disks when this node last had a majority. Written only if both "
-                       "sides of a split can have quorum."),
-        .decision = "0012",
-        FATE(DROPPED, DROPPED),
-        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
-};
-
 const RecordKind policy_record_kind = {
         .path = OURS "resume.json",
         ABOUT("0.2.0", "How paused guests are resumed. Written under the lock `storaged-resume`."),
@@ -202,7 +192,6 @@ const RecordKind *const guest_record_kinds[] = {
         &superseded_record_kind,
         &rename_record_kind,
         &node_loss_record_kind,
-        &agreed_guests_record_kind,
         &policy_record_kind,
         NULL,
 };

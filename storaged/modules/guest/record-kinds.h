@@ -19,7 +19,6 @@ extern const RecordKind domain_record_kind;
 extern const RecordKind superseded_record_kind;
 extern const RecordKind rename_record_kind;
 extern const RecordKind node_loss_record_kind;
-extern const RecordKind agreed_guests_record_kind;
 extern const RecordKind policy_record_kind;
 
 /* Lists all of these kinds, and ends with NULL. */

@@ -7,10 +7,9 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/fenced.h"
+#include "core/nodes/releases.h"
 #include "core/storage/storage-aliases.h"
-#include "modules/guest/agreed-guests.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/ha-volumes.h"
 #include "modules/guest/lone-side.h"
 
 static bool may_be_split(const Core *c)
@@ -138,18 +137,30 @@ static bool is_left_to_this_node(const Core *c, const Inventory *ours, const Gue
         return false;
 }
 
-/* Refuses a disk that a guest of a missing node would write. */
-static int check_their_guests(Job *j, const Inventory *guests, const StrList *missing, const char *volid,
+/*
+ * Refuses a disk that a guest of a missing node of 0.6.0 would write. Such a node starts its own guests without proof,
+ * even after a clean stop.
+ */
+static int check_their_guests(Job *j, const StrList *missing, const char *storage, const char *volid,
                               struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList this_node = STRLIST_INIT;
-        AUTO(inventory_deinit) Inventory ours = { 0 };
-        const Core *c = job_get_core(j);
+        AUTO(strlist_deinit) StrList old_nodes = STRLIST_INIT, this_node = STRLIST_INIT, ids = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 }, ours = { 0 };
+        Core *c = job_get_core(j);
 
+        VEC_EACH (node, missing)
+                if (release_is_before(c, *node, "0.7.0"))
+                        strlist_append(&old_nodes, *node);
+        if (old_nodes.n == 0)
+                return 0;
         strlist_append(&this_node, c->node);
+        TRY(list_ids(c, storage, volid, &ids, err));
+        TRY(job_inventory_of_configs(j, NULL, &guests, err));
+        TRY(job_add_published_guests(j, &old_nodes, &guests, err));
         TRY(job_add_published_guests(j, &this_node, &ours, err));
-        INVENTORY_EACH (g, guests)
-                if (strlist_has(missing, g->node) && writes_at_start(g, volid) && !is_left_to_this_node(c, &ours, g))
+        complete_ids(&guests, &ids);
+        INVENTORY_EACH (g, &guests)
+                if (strlist_has(&old_nodes, g->node) && writes_at_start(g, volid) && !is_left_to_this_node(c, &ours, g))
                         return error_set(err, -EBUSY,
                                          MSG(VOLUME_DISK_GUEST_NODE,
                                              "volume '%s' is a disk of guest %s on node '%s', which may "
@@ -159,81 +170,7 @@ static int check_their_guests(Job *j, const Inventory *guests, const StrList *mi
         return 0;
 }
 
-/*
- * Returns whether the volume belongs to this side, so that the other side refuses it. That needs a guest on this side
- * that writes to the volume, or that is the only one to name it.
- */
-static bool belongs_to_this_side(const Core *c, const Inventory *guests, const char *volid)
-{
-        bool is_named_here = false, is_named_there = false;
-
-        if (guests->ha_volumes.n > 0) {
-                const Member *owner = membership_find(c->members, guests->ha_volumes.items[0].owner);
-
-                return owner && owner->is_online;
-        }
-        INVENTORY_EACH (g, guests) {
-                const Member *m = membership_find(c->members, g->node);
-
-                if (!m || !guest_find_disk_ref(g, volid))
-                        continue;
-                if (m->is_online && writes_at_start(g, volid))
-                        return true;
-                is_named_here |= m->is_online;
-                is_named_there |= !m->is_online;
-        }
-        return is_named_here && !is_named_there;
-}
-
-/* Returns whether, among the guests before the split, this one wrote to the volume or was the only one to name it. */
-static bool had_volume(const Inventory *before, const Guest *g, const char *volid)
-{
-        bool was_named = false, was_named_by_other = false;
-
-        INVENTORY_EACH (old, before) {
-                const bool is_same = str_eq(old->uuid ?: old->id, g->uuid ?: g->id);
-
-                if (!guest_find_disk_ref(old, volid))
-                        continue;
-                if (is_same && writes_at_start(old, volid))
-                        return true;
-                was_named |= is_same;
-                was_named_by_other |= !is_same;
-        }
-        return was_named && !was_named_by_other;
-}
-
-/* Refuses an existing volume that a guest has got since the split. The other side may have done the same. */
-static int check_known_to_both_sides(Job *j, const Inventory *guests, const char *volid, const StrList *ids,
-                                     const char *rival, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory before = { 0 };
-        const Core *c = job_get_core(j);
-
-        if (guests->ha_volumes.n > 0) /* the owner of an HA guest does not change without a majority */
-                return 0;
-        TRY(job_add_agreed_guests(j, &before, err));
-        complete_ids(&before, ids);
-        INVENTORY_EACH (g, guests) {
-                const Member *m = membership_find(c->members, g->node);
-                const DiskRef *disk = guest_find_disk_ref(g, volid);
-
-                if (!m || !m->is_online || !disk)
-                        continue;
-                if (had_volume(&before, g, volid))
-                        return 0;
-                if (disk_ref_has_id(disk, volid) && agreed_guests_is_created_here(c, disk))
-                        return 0;
-        }
-        return error_set(err, -EBUSY,
-                         MSG(VOLUME_ATTACHED_SINCE_SPLIT,
-                             "volume '%s' is not known to have belonged to its guest before node '%s' went missing, "
-                             "so that node may give it to another guest: make sure that the missing nodes are off, "
-                             "then run `pvecm expected %u`"),
-                         volid, rival, (unsigned) membership_count_votes(c->members, true));
-}
-
-/* Returns a missing node that could activate the storage's unused volumes, or NULL. */
+/* Returns a missing node that could activate the storage's volumes, or NULL. */
 static const char *find_rival(const Core *c, const char *storage, const StrList *missing)
 {
         const StorageConfig *s = config_find(c->config, storage);
@@ -251,34 +188,19 @@ static const char *find_rival(const Core *c, const char *storage, const StrList 
 
 int job_check_split_activation(Job *j, const char *storage, const char *volid, bool is_disk, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList missing = STRLIST_INIT, ids = STRLIST_INIT;
-        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(strlist_deinit) StrList missing = STRLIST_INIT;
         const Core *c = job_get_core(j);
         const char *rival;
 
         if (!may_be_split(c))
                 return 0;
         TRY(list_missing_nodes(j, storage, &missing, err));
-        if (missing.n == 0)
-                return 0;
-        TRY(list_ids(job_get_core(j), storage, volid, &ids, err));
-        TRY(job_inventory_of_configs(j, NULL, &guests, err));
-        TRY(job_add_published_guests(j, &missing, &guests, err));
-        complete_ids(&guests, &ids);
-        TRY(check_their_guests(j, &guests, &missing, volid, err));
         rival = is_disk ? find_rival(c, storage, &missing) : NULL;
-        if (!rival)
-                return 0;
-        TRY(job_add_recorded_domains(j, &guests, err));
-        complete_ids(&guests, &ids);
-        VEC_EACH (id, &ids)
-                TRY(job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = *id }, &guests, err));
-        if (belongs_to_this_side(c, &guests, volid))
-                return check_known_to_both_sides(j, &guests, volid, &ids, rival, err);
-        return error_set(
-                err, -EBUSY,
-                MSG(VOLUME_BELONGS_NO_GUEST_NODE,
-                    "volume '%s' belongs to no guest of this node, and node '%s' may activate it with a quorum of its "
-                    "own: make sure that the missing nodes are off, then run `pvecm expected %u`"),
-                volid, rival, (unsigned) membership_count_votes(c->members, true));
+        if (rival)
+                return error_set(err, -EBUSY,
+                                 MSG(RIVAL_MAY_ACTIVATE_VOLUME,
+                                     "node '%s' may be running with a quorum of its own, and could activate volume '%s', "
+                                     "too: make sure that the missing nodes are off, then run `pvecm expected %u`"),
+                                 rival, volid, (unsigned) membership_count_votes(c->members, true));
+        return check_their_guests(j, &missing, storage, volid, err);
 }

@@ -4,10 +4,8 @@
  * Protects the guests' disks while both sides of a split cluster have quorum.
  *
  * With Corosync's two_node and similar options, each side of a split has quorum and a cluster directory of its own, so
- * neither side sees the other's new leases. Both sides do know where each guest was defined before the split. So a side
- * without a majority leaves the disks of the missing nodes' guests to those nodes, and still starts its own guests. It
- * refuses a volume that belongs to neither side, unless the missing nodes are known not to use it (lone-side.h).
- * A disk that a guest has got since the split belongs only to the node that has created it since (agreed-guests.h).
+ * neither side sees the other's new leases. So a side without a majority takes no new lease until it has proof
+ * that the missing nodes can't write (lone-side.h). Running guests keep their leases.
  *
  * When the split ends, the cluster keeps the directory of only one side. So a side without a majority does not move or
  * rename disks either: the guest's configuration could return to the old volume.

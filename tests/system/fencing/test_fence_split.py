@@ -138,93 +138,28 @@ class TwoNodes(Split):
         wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
         self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
 
-    def wait_for_agreement_on(self, *volumes):
-        for n in self.nodes:
-            record = Path(n.root, "var/lib/storaged/agreed-guests.json")
-            wait_until(lambda r=record: r.exists() and all(v in r.read_text() for v in volumes), f"{n.name} has recorded the guests")
-
-    def test_no_side_activates_a_disk_that_was_attached_during_the_split(self):
-        n1, n2 = self.nodes
-        self.hold_volume(n1)
-        own, spare, contested, unused, moved = (n1.d.alloc("plain", vmid) for vmid in (101, 101, 103, 104, 105))
-        write_conf(n1.pve, 101, f"scsi0: {own}\nunused0: {spare}\nunused1: {contested}\n", node="n1")
-        write_conf(n1.pve, 102, f"unused0: {contested}\n", node="n2")
-        write_conf(n1.pve, 105, f"scsi0: {moved}\n", node="n2")
-        self.wait_for_agreement_on(own, moved)
-        n1.wait_unlocked()
-        self.split(n1, n2)
-        for n, vmid in (n1, 101), (n2, 102):
-            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
-            write_conf(n.pve, vmid, f"scsi0: {own}\nscsi1: {spare}\nscsi2: {contested}\nscsi3: {unused}\n", node=n.name)
-        n1.d.stop()
-        n1.start(*self.arguments)
-        wait_until(n1.quorate, "n1 is back")
-        for n in self.nodes:
-            for volume in contested, unused:
-                self.denied("is not known to have belonged to its guest", "activate", volume, on=n)
-        for volume, refusal in (own, "belongs to guest 101"), (spare, "is not known to have belonged to its guest"):
-            self.denied(refusal, "activate", volume, on=n2)
-            n1.d.pvesm("activate", volume)
-        with self.subTest("a new volume belongs to the node that has created it"):
-            new = n2.d.alloc("plain", 106)
-            for n in self.nodes:
-                write_conf(n.pve, 106, f"scsi0: {new}\n", node=n.name)
-            self.denied("is not known to have belonged to its guest", "activate", new, on=n1)
-            n2.d.pvesm("activate", new)
-        with self.subTest("a guest that is moved by hand keeps its disk"):
-            Path(n1.pve, "nodes/n2/qemu-server/105.conf").rename(Path(n1.pve, "nodes/n1/qemu-server/105.conf"))
-            n1.d.pvesm("activate", moved)
-
-    def test_the_sides_agree_about_a_volume_that_has_two_ids(self):
-        n1, n2 = self.nodes
-        self.hold_volume(n1)
-        n1.d.add_dir("second", self.tmp + "/plain", shared=1)
-        wait_until(lambda: "second" in n2.d.pvesm("status").out, "n2 knows the second id")
-        first_id = n1.d.alloc("plain", 103)
-        contested = {n1: first_id, n2: first_id.replace("plain", "second", 1)}
-        for n, vmid in (n1, 103), (n2, 104):
-            write_conf(n1.pve, vmid, f"scsi0: {contested[n]}\n", node=n.name)
-        self.wait_for_agreement_on(*contested.values())
-        n1.wait_unlocked()
-        self.split(n1, n2)
-        for n in self.nodes:
-            wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
-        for n, other in (n1, n2), (n2, n1):
-            with self.subTest("each side's guest has the volume under another id", node=n.name):
-                self.denied(f"on node '{other.name}', which may be running with a quorum of its own", "activate", contested[n], on=n)
-        for vmid, created_on, used_on in (101, "plain", "second"), (102, "second", "plain"):
-            with self.subTest("a new volume belongs to the node that has created it", created_on=created_on):
-                volume = n1.d.alloc(created_on, vmid).replace(created_on, used_on, 1)
-                for n in self.nodes:
-                    write_conf(n.pve, vmid, f"scsi0: {volume}\n", node=n.name)
-                self.denied("is not known to have belonged to its guest", "activate", volume, on=n2)
-                n1.d.pvesm("activate", volume)
-
-    def test_each_side_activates_only_the_disks_of_its_own_guests(self):
+    def test_a_lone_node_takes_no_new_lease_without_proof(self):
         n1, n2 = self.nodes
         Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
         run("install", "-D", "/bin/true", n1.root + "/etc/storaged/service-control")
-        self.hold_volume(n1)
-        managed = Path(n1.pve, "priv/storaged/managed/plain")  # on such a storage, storaged otherwise relies on leases alone
-        managed.parent.mkdir(parents=True, exist_ok=True)
-        managed.touch()
+        held = self.hold_volume(n1)
+        n1.d.add_dir("own", self.tmp + "/own", nodes="n1")
         disks = {n: n1.d.alloc("plain", vmid) for n, vmid in ((n1, 101), (n2, 102))}
-        unused, detached = (n1.d.alloc("plain", vmid) for vmid in (103, 104))
+        unused, local = n1.d.alloc("plain", 103), n1.d.alloc("own", 104)
         for n, vmid in (n1, 101), (n2, 102):
-            write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\nunused0: {detached}\n", node=n.name)
-        self.wait_for_agreement_on(*disks.values())
+            write_conf(n1.pve, vmid, f"scsi0: {disks[n]}\n", node=n.name)
         n1.wait_unlocked()
         self.split(n1, n2)
         for n in self.nodes:
             wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
         for n, other in (n1, n2), (n2, n1):
-            self.denied(f"on node '{other.name}', which may be running with a quorum of its own", "activate", disks[other], on=n)
-            n.d.pvesm("activate", disks[n])
-            for volume in unused, detached:
-                self.denied(f"belongs to no guest of this node, and node '{other.name}' may activate it", "activate", volume, on=n)
-        n2.d.pvesm("deactivate", disks[n2])
+            for volume in *disks.values(), unused:
+                self.denied(f"node '{other.name}' may be running with a quorum of its own, and could activate volume '{volume}', too: "
+                            "make sure that the missing nodes are off, then run `pvecm expected 1`", "activate", volume, on=n)
+        for volume in held, local:
+            n1.d.pvesm("activate", volume)
         n1.d.pvesm("cluster", "expected", 1)
-        for volume in disks[n2], unused:
+        for volume in *disks.values(), unused:
             n1.d.pvesm("activate", volume)
 
     def test_after_a_clean_stop_only_the_survivor_moves_disks_and_takes_unused_volumes(self):
@@ -242,28 +177,26 @@ class TwoNodes(Split):
             self.denied("`pvecm expected 1`", *words, on=n2)
             n1.d.pvesm(*words)
 
-    def test_after_a_clean_stop_only_the_survivor_starts_a_guest_that_both_define(self):
+    def test_after_a_clean_stop_the_survivor_takes_the_disks_of_a_node_unless_that_runs_0_6_0(self):
         n1, n2 = self.nodes
         self.hold_volume(n1)
-        both, theirs = (n1.d.alloc("plain", vmid) for vmid in (101, 102))
-
-        def activate(n, volume):
-            """These nodes have no libvirt, so the test publishes their guests. A daemon withdraws its own record after a split."""
-            for node, disks in ("n1", [both]), ("n2", [both, theirs]):
-                guests = [{"id": "web", "uuid": disk, "needs": [{"role": "disk", "volume": disk, "configured": 1}]} for disk in disks]
-                record = Path(n.pve, f"priv/storaged/definitions/{node}.json")
-                record.parent.mkdir(exist_ok=True)
-                record.write_text(json.dumps({"version": 1, "guests": guests}))
-            return n.d.pvesm("activate", volume, check=False)
+        disks = [n1.d.alloc("plain", vmid) for vmid in (101, 102)]
+        for vmid, disk in enumerate(disks, 101):
+            write_conf(n1.pve, vmid, f"scsi0: {disk}\n", node="n2")
         n1.wait_unlocked()
         n2.d.stop()
         self.split(n1, n2)
         n2.start(*self.arguments)
         for n in self.nodes:
             wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
-        self.cli_refused(activate(n2, both), text="is a disk of guest web on node 'n1'")
-        self.cli_refused(activate(n1, theirs), text="is a disk of guest web on node 'n2'")
-        wait_until(lambda: activate(n1, both).rc == 0, "n1 activates the disk")
+        self.denied("`pvecm expected 1`", "activate", disks[0], on=n2)
+        n1.d.pvesm("activate", disks[0])
+        record = Path(n1.pve, "priv/storaged/fencing/nodes/n2.json")
+        record.write_text(json.dumps(json.loads(record.read_text()) | {"release": "0.6.0"}))
+        n1.d.stop()
+        n1.start(*self.arguments)
+        wait_until(n1.quorate, "n1 is back")
+        self.denied("is a disk of guest 102 on node 'n2'", "activate", disks[1])
 
     def test_no_side_switches_a_guest_to_another_volume(self):
         """The other side's cluster directory may be the one that is kept, and has the old volume."""

@@ -60,7 +60,6 @@ OMITTED_RECORDS = {
     "it has a guest's definition, or parts of it": paths(
         "storaged/ha/guests/*.xml storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
         "ha-definitions/* migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json "
-        "agreed-guests.json",
         "unsaved-guest-runs/*.json"),
     "another file of the report shows its state": paths(
         "lock/* ceph/*.creating storaged/alarms.json storaged/array-results/*.json storaged/renewal storaged/ha/reports/*.json "

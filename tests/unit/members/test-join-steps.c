@@ -19,7 +19,7 @@
 #define BACKUP "/var/lib/storaged/before"
 #define STOP "disable clusterfs\nstop clusterfs\ndisable corosync\nstop corosync\n"
 #define START "enable corosync\nstart corosync\nenable clusterfs\nstart clusterfs\n"
-#define DROPPED "lost-nodes\nagreed-guests.json\nfence-devices.json\nseparate.json\nisolate\n"
+#define DROPPED "lost-nodes\nfence-devices.json\nseparate.json\nisolate\n"
 #define FROM_SYNC "tree\ncertificates\n" DROPPED "announce\nvote\n"
 
 static const char *crash_at;
