@@ -20,6 +20,9 @@
 #define SEGMENTS 64 /* an extension adds at least 1/64 of the LV, which bounds the number of segments */
 /* The first size of a backup's fleecing image, which receives the blocks that the guest overwrites, in steps. */
 #define FLEECING_STEPS 32
+/* The size with which a task's copy begins. Loans add the rest. With saferemove, what is left over must be zeroed. */
+#define TASK_STEPS 16
+#define TASK_STEPS_WIPED 6
 
 /* --- extending an LV on demand while storaged's copy engine writes to it */
 
@@ -120,6 +123,7 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
+        const uint64_t head_start = l->is_saferemove ? TASK_STEPS_WIPED : TASK_STEPS;
         uint64_t wanted, spare, size, most;
 
         TRY(find_volume(l, args, &vol, &lv, err));
@@ -128,7 +132,7 @@ int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, js
                 wanted = MIN(wanted, FLEECING_STEPS * l->thin_step);
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
         most = lv->bytes + spare;
-        size = lvm_round_up(l, share_for_task(lv->bytes, wanted, spare));
+        size = lvm_round_up(l, share_for_task(lv->bytes, MIN(wanted, head_start * l->thin_step), spare));
         TRY(lvm_before(l, "room.lend", err));
         TRY(thin_need(l, vol.name, size, err));
         *ret = JSON_OBJECT(J_UINT("size", size), J_UINT("most", most), J_UINT("wanted", wanted));
@@ -166,6 +170,7 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         enum LvmHold hold = LVM_NOT_HELD;
         const VgLv *lv = NULL;
         const char *paused_at = storaged_config_get(args, "paused-at");
+        DmDevice before = { 0 };
         uint64_t size;
         int r;
 
@@ -182,9 +187,11 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         if (storaged_config_get_bool(args, "resumed"))
                 return thin_fit(l, vol.name, vol.name, err);
         size = lv->bytes;
+        TRY(dm_lookup(l->vg, vol.name, &before, err));
         r = lvm_hold(l, vol.name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
                 r = trim(l, vol.name, size, storaged_config_get_bool(args, "checked"), err);
-        lvm_let_go(l, vol.name, hold);
+        if (!before.exists) /* a device that an interrupted trim has left too short was only refreshed */
+                lvm_let_go(l, vol.name, hold);
         return r;
 }

@@ -201,6 +201,20 @@ static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t en
         return dm_get_write_end(l->vg, name, d.bytes, ret) == 0;
 }
 
+/*
+ * Tells whether an image whose end is unreadable has a qcow2 header. While dd copies a qcow2 file, its tables point
+ * beyond the device, and only the trace of its writes shows how far it has come.
+ */
+static bool is_half_copied(Lvm *l, const char *name, uint64_t *ret_end)
+{
+        ImageInfo image = { 0 };
+
+        if (places_read_header(l, NULL, name, &image) < 0)
+                return false;
+        *ret_end = image.cluster_bytes;
+        return true;
+}
+
 int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -208,13 +222,16 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         bool is_traced = false;
         DmDevice device = { 0 };
         ImageInfo image = { 0 };
+        int r;
 
         TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
         /*
          * Read the image before starting to trace its writes. Starting a trace suspends the device, which would stay
          * suspended for as long as the storage hangs.
          */
-        TRY(thin_end(l, vol.name, &end, err));
+        r = thin_end(l, vol.name, &end, err);
+        if (r < 0 && !(storaged_config_get_bool(args, "trace") && is_half_copied(l, vol.name, &end)))
+                return r;
         TRY(dm_lookup(l->vg, vol.name, &device, err));
         if (storaged_config_get_bool(args, "trace"))
                 is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), end, &written);

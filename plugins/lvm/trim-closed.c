@@ -105,7 +105,7 @@ int trim_closed(Lvm *l, const char *name, uint64_t spare, bool is_checked, struc
         TRY(lvm_before(l, "thin.trim", err));
         TRY(check_unused(l, name, n_writes, err));
         TRY(dm_shorten(l->vg, name, end, err));
-        r = cut(l, name, end, n_writes, is_checked, err);
+        r = cut(l, name, end, n_writes, is_checked || l->is_saferemove, err);
         if (r < 0 && dm_lookup(l->vg, name, &d, &ignored) == 0)
                 (void) lvm_refresh_unless_stray(l, name, &d, &ignored);
         return r;

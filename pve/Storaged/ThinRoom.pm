@@ -76,7 +76,7 @@ sub borrow_room {
     return if !is_about_to_be_filled($volid);
     my $loan = data_of(change(change => POST => route($storeid, 'room'), volume => $volid));
 
-    $borrower{$volid} = $$;
+    $borrower{$volid} = $$ if !is_daemon(); # a daemon may deactivate the volume long after a guest has used it
     warn "$loan->{warning}\n" if $loan->{warning};
     return;
 }

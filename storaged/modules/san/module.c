@@ -12,6 +12,7 @@
 #include "modules/san/lun-parked.h"
 #include "modules/san/lun-protect.h"
 #include "modules/san/lun.h"
+#include "modules/san/missed-copy.h"
 #include "modules/san/module-state.h"
 #include "modules/san/multipath-config.h"
 #include "modules/san/multipath-recheck.h"
@@ -73,6 +74,7 @@ static void close_module(Core *c)
 static const ProblemCheck problem_checks[] = {
         { "stray devices", problems_of_stray_devices, .order = 115 },
         { "pvmove", problems_of_pvmove, .order = 116 },
+        { "missed copies", problems_of_missed_copies, .order = 117 },
         { "arrays", problems_of_array_space, .order = 145 },
         { 0 },
 };

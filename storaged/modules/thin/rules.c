@@ -34,6 +34,8 @@
  */
 #define LOAN_STEPS_MIN 4
 #define LOAN_STEPS_MAX 64
+#define LOAN_STEPS_WIPED 6
+#define LOAN_GROUP_SHARE 8
 #define LOAN_FACTOR 4
 
 uint64_t thin_get_write_cost(const ThinFill *f)
@@ -131,12 +133,25 @@ static uint64_t get_lead_margin(const ThinFill *f, const ThinPace *p)
         return MIN(get_growth_in_rounds(f, p, MARGIN_ROUNDS), f->end / 4 + THIN_LEAD_STEPS / 2 * p->step);
 }
 
+/*
+ * A loan can't be taken back while the disk is open, so it leaves most of the group to other disks. If returned space
+ * is zeroed, a large loan would also hold the storage's lock for minutes.
+ */
+static uint64_t get_largest_loan(const ThinPace *p)
+{
+        const uint64_t most = (p->wipes ? LOAN_STEPS_WIPED : LOAN_STEPS_MAX) * p->step;
+
+        if (p->free_bytes == 0)
+                return most;
+        return MIN(most, MAX(p->free_bytes / LOAN_GROUP_SHARE, LOAN_STEPS_MIN * p->step));
+}
+
 /* Returns the free space that a writer which can't wait should have after an extension. */
 static uint64_t get_loan_room(const ThinFill *f, const ThinPace *p)
 {
         const uint64_t added = f->end - MIN(f->end, f->begin);
 
-        return MIN(LOAN_STEPS_MIN * p->step + LOAN_FACTOR * added, LOAN_STEPS_MAX * p->step);
+        return MIN(LOAN_STEPS_MIN * p->step + LOAN_FACTOR * added, get_largest_loan(p));
 }
 
 /* A loan is renewed when a third of it is used. Asking sooner after a short loan would only drain the group. */

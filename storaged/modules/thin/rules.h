@@ -27,6 +27,8 @@ typedef struct ThinPace {
         uint64_t extent;         /* the unit of a volume's size */
         uint64_t extension_usec; /* the time that one extension takes, without the wait for other disks */
         unsigned n_busy;         /* the number of disks for which thin_is_busy() holds */
+        uint64_t free_bytes;     /* of the volume group; 0 if that is unknown */
+        bool wipes;              /* the property saferemove: space is zeroed when it is returned */
 } ThinPace;
 
 /* How fast an image really grows. Unlike the peak rate, this counts neither bursts nor overwrites. */

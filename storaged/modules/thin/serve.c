@@ -146,7 +146,7 @@ static void list_disks(Job *j, ThinStorage *s)
                 log_warning("can't list the thin disks of storage '%s': %s", s->id, err.text);
         s->pace.step = json_get_uint(answer, "step", s->pace.step);
         s->pace.extent = json_get_uint(answer, "extent", s->pace.extent);
-        s->wipes = json_get_bool(answer, "wipes", s->wipes);
+        s->pace.wipes = json_get_bool(answer, "wipes", s->pace.wipes);
         s->has_locks = json_get_bool(answer, "locks", s->has_locks);
         interval = MAX(LIST_INTERVAL_USEC, thin_module_state(c)->watch->disks.n * LIST_DISK_USEC);
         if (r < 0 || json_get_bool(answer, "images", false))
@@ -171,7 +171,8 @@ bool thin_disk_is_for_guest(const ThinDisk *d)
 /* Whether the next extension is a loan. It is none if a guest is about to wait for this disk. */
 static bool is_loan(const ThinDisk *d)
 {
-        const bool is_awaited = thin_disk_is_for_guest(d) && thin_is_urgent(&d->fill, &d->storage->pace);
+        const bool is_arriving = d->guest && d->guest->is_arriving;
+        const bool is_awaited = !is_arriving && thin_disk_is_for_guest(d) && thin_is_urgent(&d->fill, &d->storage->pace);
 
         return d->fill.cannot_wait && !is_awaited;
 }
@@ -218,7 +219,7 @@ static void measure(Job *j, const ThinDisk *was)
         if (job_thin_act(j, &call, &action, NULL, &answer, &err) < 0)
                 log_debug("%s", err.text);
         d = find_again(j, was);
-        if (!d || d->guest != was->guest || d->writer.pid != was->writer.pid)
+        if (!d || d->guest != was->guest || (d->writer.pid > 0) != (was->writer.pid > 0))
                 return;
         d->is_traced |= was->fill.is_blind;
         if (json_get_bool(answer, "traced", false)) {
@@ -250,8 +251,6 @@ static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error 
 
         if (thin_note_failure(&d->failure, err))
                 log_warning("can't extend thin disk %s:%s: %s", s->id, d->volname, err->text);
-        if (err->code == -ENOSPC && d->writer.pid > 0)
-                thin_note_shortage(w, d);
         if (err->code != -ENOSPC || !thin_disk_is_for_guest(d) || is_loan(d)) {
                 d->retry_usec = now_usec() + RETRY_USEC;
                 s->list_usec = MIN(s->list_usec, d->retry_usec);
@@ -334,6 +333,7 @@ static void end_turn(Job *j, Batch *batch, const Turn *t, uint64_t size, uint64_
         if (d->fill.cannot_wait && (!err || is_full)) {
                 const uint64_t new_size = err ? d->fill.size : size;
 
+                d->is_short = is_full;
                 d->fill.short_room = new_size < t->wanted ? MAX(new_size - MIN(new_size, d->fill.end), 1) : 0;
         }
         /* Without space for a lead, don't ask for one each second. The disk then grows in the usual steps. */

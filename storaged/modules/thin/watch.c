@@ -222,7 +222,7 @@ static bool can_reduce(const ThinDisk *d)
 {
         const bool is_end_known =
                 d->guest && !d->guest->is_arriving && d->is_measured && d->measured_end > 0 && !d->fill.is_blind;
-        const bool may_shrink = d->is_policy_known && !d->never_pauses && !d->is_raw && !d->storage->wipes;
+        const bool may_shrink = d->is_policy_known && !d->never_pauses && !d->is_raw && !d->storage->pace.wipes;
 
         return is_end_known && may_shrink;
 }

@@ -32,7 +32,6 @@ typedef struct ThinStorage {
         uint64_t n_batches;       /* how many batches of extensions have begun */
         bool has_locks, is_worker_outdated;
         /* The storage has the property saferemove, so only the command `reclaim` may free space that once held data. */
-        bool wipes;
         char *failure; /* why the last listing has failed; or NULL */
 } ThinStorage;
 
@@ -77,6 +76,9 @@ typedef struct ThinDisk {
         ThinWriter writer; /* only while there is no guest */
         int inotify_watch; /* reports that the device is opened or closed; 0 if there is none */
         bool was_closed;   /* a writer has closed the device since its last temporary extension began */
+        unsigned n_closes; /* how often a writer has closed it since it last had a guest */
+        bool is_short;     /* the group has refused the writer's last loan */
+        uint64_t writer_until_usec; /* until then, the disk counts as having a writer, although that has closed it */
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* the disk's name in threshold events; "" if no threshold is set */
         ThinFill fill;
@@ -169,8 +171,6 @@ void thin_watch_opens(Core *c);
 void thin_assign_writer(Core *c, ThinDisk *d, json_object *row);
 /* Decides whether the disk grows by loans. */
 void thin_plan_loan(Core *c, ThinDisk *d);
-/* Notes that the group has no space left for the disk's writer. */
-void thin_note_shortage(ThinWatch *w, const ThinDisk *d);
 
 /* --- listen.c: receiving the guests' write threshold events */
 void thin_listen(Core *c);

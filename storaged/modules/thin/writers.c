@@ -7,16 +7,38 @@
  */
 #include <stdio.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <sys/sysmacros.h>
 
 #include "base/log.h"
 #include "base/alloc.h"
 #include "host/guest-process.h"
+#include "core/config/config.h"
+#include "core/storage/storage.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/temp-extension.h"
 #include "modules/thin/watch.h"
 
 #define SHORTAGE_USEC (3600 * USEC_PER_SEC)
+/* A script that runs one process for each chunk of its data counts as one writer, whose process id is made up. */
+#define SCRIPT_CLOSES 3
+#define SCRIPT_PID INT_MAX
+#define LINGER_USEC (3 * USEC_PER_SEC)
+
+/* The disk stays watched for a moment if its writer may continue, or may have failed at the device's end. */
+static void note_close(Core *c, ThinDisk *d)
+{
+        d->n_closes = MIN(d->n_closes + 1, SCRIPT_CLOSES);
+        if (d->n_closes == SCRIPT_CLOSES || d->is_short)
+                d->writer_until_usec = now_usec() + LINGER_USEC;
+        d->was_closed = true;
+        temp_extension_return_soon(c);
+}
+
+static bool is_lingering(const ThinDisk *d)
+{
+        return !d->guest && now_usec() < d->writer_until_usec;
+}
 
 static void note_event(Core *c, const struct inotify_event *e)
 {
@@ -30,10 +52,8 @@ static void note_event(Core *c, const struct inotify_event *e)
                         d->inotify_watch = 0;
                 else if (is_closed || is_unused)
                         thin_search_soon(c);
-                if (is_closed && !d->guest) {
-                        d->was_closed = true;
-                        temp_extension_return_soon(c);
-                }
+                if (is_closed && !d->guest)
+                        note_close(c, d);
         }
 }
 
@@ -84,13 +104,20 @@ void thin_watch_opens(Core *c)
 
 void thin_assign_writer(Core *c, ThinDisk *d, json_object *row)
 {
-        const pid_t pid = (pid_t) json_get_int(row, "pid", 0);
+        pid_t pid = (pid_t) json_get_int(row, "pid", 0);
 
+        if (d->guest)
+                d->n_closes = 0;
+        if (pid == 0 && is_lingering(d))
+                pid = d->writer.pid ?: SCRIPT_PID;
         if (pid == d->writer.pid)
                 return;
-        thin_reset_disk(d);
+        if (pid == 0 || d->writer.pid == 0) {
+                thin_reset_disk(d);
+                d->is_short = false;
+        }
         d->writer.pid = pid;
-        (void) snprintf(d->writer.name, sizeof(d->writer.name), "%s", json_get_string(row, "name") ?: "");
+        (void) snprintf(d->writer.name, sizeof(d->writer.name), "%s", json_get_string(row, "name") ?: "a program");
         d->fill.is_blind = d->is_written = pid > 0;
         d->was_closed = pid == 0;
         if (d->was_closed)
@@ -105,21 +132,7 @@ static bool has_task_loan(const Core *c, const ThinDisk *d)
         return false;
 }
 
-void thin_plan_loan(Core *c, ThinDisk *d)
-{
-        AUTO(freep) char *started = NULL;
-        const bool cannot_wait = d->writer.pid > 0 || (d->guest && has_task_loan(c, d));
-
-        if (cannot_wait != d->fill.cannot_wait)
-                d->fill.begin = d->fill.short_room = 0;
-        d->fill.cannot_wait = cannot_wait;
-        if (cannot_wait && d->fill.begin == 0)
-                d->fill.begin = d->fill.end;
-        if (d->writer.pid > 0 && guest_process_get_start(d->writer.pid, &started) == -ESRCH)
-                thin_search_soon(c);
-}
-
-void thin_note_shortage(ThinWatch *w, const ThinDisk *d)
+static void note_shortage(ThinWatch *w, const ThinDisk *d)
 {
         ThinShortage fresh = { .storage = d->storage, .writer = d->writer, .end_usec = now_usec() + SHORTAGE_USEC };
 
@@ -133,6 +146,33 @@ void thin_note_shortage(ThinWatch *w, const ThinDisk *d)
                 }
         }
         VEC_APPEND(&w->shortages, fresh);
+}
+
+static uint64_t get_free_bytes(Core *c, const ThinStorage *s)
+{
+        const StorageConfig *config = config_find(c->config, s->id);
+
+        return config ? storage_get_status(c, config)->avail_bytes : 0;
+}
+
+void thin_plan_loan(Core *c, ThinDisk *d)
+{
+        AUTO(freep) char *started = NULL;
+        const bool cannot_wait = d->writer.pid > 0 || (d->guest && has_task_loan(c, d));
+
+        if (cannot_wait != d->fill.cannot_wait)
+                d->fill.begin = d->fill.short_room = 0;
+        d->fill.cannot_wait = cannot_wait;
+        if (cannot_wait)
+                d->storage->pace.free_bytes = get_free_bytes(c, d->storage);
+        if (cannot_wait && d->fill.begin == 0)
+                d->fill.begin = d->fill.end;
+        if (d->writer.pid == 0)
+                return;
+        if (d->is_short && d->fill.end + d->storage->pace.step / 4 > d->fill.size)
+                note_shortage(thin_module_state(c)->watch, d);
+        if (!is_lingering(d) && guest_process_get_start(d->writer.pid, &started) == -ESRCH)
+                thin_search_soon(c);
 }
 
 static ThinDisk *find_by_name(const Core *c, const char *storage, const char *volname)

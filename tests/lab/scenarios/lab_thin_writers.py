@@ -58,6 +58,19 @@ class Writers(ThinCase):
         self.wait_returned(1200 + 4 * 128)
         self.sh(f"qemu-io -r {writes.replace('write', 'read')} {self.device}")
 
+    def test_dd_of_a_qcow2_file(self):
+        self.new_disk(32)
+        self.sh("qemu-img create -f qcow2 -o cluster_size=4096 /run/disk.qcow2 1G; qemu-io -c 'write -P 3 0 250M' /run/disk.qcow2")
+        self.addCleanup(self.sh, "rm /run/disk.qcow2")
+        self.sh("for i in $(seq 0 25); do dd if=/run/disk.qcow2 bs=10M skip=$i count=1 status=none; sleep 0.7; done | "
+                f"dd of={self.device} bs=1M iflag=fullblock oflag=direct status=none")
+        self.sh(f"qemu-io -r -c 'read -P 3 0 250M' {self.device}")
+
+    def test_one_process_for_each_chunk(self):
+        self.new_disk(32)
+        self.sh(f"for at in $(seq 0 4 200); do qemu-io -c \"write -q ${{at}}M 4M\" {self.device}; sleep 0.2; done")
+        self.wait_returned(210 + 4 * 32)
+
     def test_a_reader_gets_nothing_and_an_idle_writer_little(self):
         self.new_disk()
         self.hold_open("--read-only")
@@ -124,6 +137,7 @@ class Writers(ThinCase):
             self.sh(f"lvchange -ay ibm/vm-{self.vmid}-disk-1; echo RESTORED > {path}")
             for _ in range(2):
                 self.refused(1, f"pvesm activate {volume}", f"{path} on node n1 is a file in memory")
+            self.wait_for_problem(1, "COPY_MISSED_DISK", path)
             self.sh(f"mv {path} /run/copy; pvesm activate {volume}; qemu-img convert -n -O raw /run/copy $(pvesm path {volume})")
             self.sh(f"grep -qa RESTORED $(pvesm path {volume}); pvesm deactivate {volume}")
 
