@@ -164,6 +164,17 @@ bool domain_xml_has_source(const char *xml, const char *image)
         return false;
 }
 
+bool domain_disks_are_same(const DomainDisks *a, const DomainDisks *b)
+{
+        VEC_EACH (disk, &a->all) {
+                const DomainDisk *other = domain_disks_find(b, disk->slot);
+
+                if (!other || !str_eq(other->image, disk->image))
+                        return false;
+        }
+        return a->all.n == b->all.n;
+}
+
 int domain_xml_has_switched(const char *before, const char *after)
 {
         AUTO(domain_disks_deinit) DomainDisks old = { 0 }, now = { 0 };

@@ -36,6 +36,8 @@ extern const JsonField domain_disks_fields[];
 void domain_disks_deinit(DomainDisks *d);
 /* Returns the disk in this slot, borrowed, or NULL. */
 const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
+/* Whether both have the same images in the same slots. */
+bool domain_disks_are_same(const DomainDisks *a, const DomainDisks *b);
 /* Reads the domain's disks into a zeroed struct. Returns 0 or -ENOMEM. */
 int domain_xml_read_disks(const char *xml, DomainDisks *ret);
 /*

@@ -70,7 +70,9 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         return job_in_io_thread(j, search, &s, err);
 }
 
-static int list_domains(Job *j, bool with_released, StrList *uuids, struct storaged_error *err)
+enum ha_domains { DOMAINS_WATCHED, DOMAINS_MANAGED, DOMAINS_IGNORED };
+
+static int list_domains(Job *j, enum ha_domains which, StrList *uuids, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore store = { 0 };
         int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
@@ -79,9 +81,9 @@ static int list_domains(Job *j, bool with_released, StrList *uuids, struct stora
                 const HaSection *section = store.policy.resources[i].section;
                 HaUuid uuid = { "" };
 
-                if (!with_released && store.records[i].is_released)
+                if (which == DOMAINS_WATCHED && store.records[i].is_released)
                         continue;
-                if (section->type != HA_TYPE_UNIT && section->request != HA_REQUEST_IGNORED)
+                if (section->type != HA_TYPE_UNIT && (section->request == HA_REQUEST_IGNORED) == (which == DOMAINS_IGNORED))
                         r = job_ha_uuid_read(j, section->id, &uuid, err);
                 if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
                         r = error_oom(err);
@@ -92,12 +94,17 @@ static int list_domains(Job *j, bool with_released, StrList *uuids, struct stora
 
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
 {
-        return list_domains(j, true, uuids, err);
+        return list_domains(j, DOMAINS_MANAGED, uuids, err);
 }
 
 int job_list_watched_domains(Job *j, StrList *uuids, struct storaged_error *err)
 {
-        return list_domains(j, false, uuids, err);
+        return list_domains(j, DOMAINS_WATCHED, uuids, err);
+}
+
+int job_list_ignored_domains(Job *j, StrList *uuids, struct storaged_error *err)
+{
+        return list_domains(j, DOMAINS_IGNORED, uuids, err);
 }
 
 int job_guest_is_under_ha(Job *j, const Guest *g, struct storaged_error *err)

@@ -14,5 +14,7 @@ int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent i
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err);
 /* Like job_list_ha_domains(), but without the guests that HA has released for now, as while it is disarmed. */
 int job_list_watched_domains(Job *j, StrList *uuids, struct storaged_error *err);
+/* Appends the UUIDs of the HA resources in the state `ignored`. */
+int job_list_ignored_domains(Job *j, StrList *uuids, struct storaged_error *err);
 /* Returns 1 if storaged's or Proxmox VE's HA is configured to manage the guest, else 0. */
 int job_guest_is_under_ha(Job *j, const Guest *g, struct storaged_error *err);

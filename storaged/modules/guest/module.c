@@ -108,7 +108,7 @@ static const ProblemCheck problem_checks[] = {
 
 const Module guest_module = {
         .name = "guest",
-        .needs = MODULE_NEEDS("ha-state"),
+        .needs = MODULE_NEEDS("guest-record", "ha-state"),
         .routes = MODULE_ROUTES(claim_routes, uses_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(
                 &pve_ha_background_task, &double_use_background_task, &rename_background_task,

@@ -123,21 +123,10 @@ const RecordKind definitions_record_kind = {
         .version = 1,
 };
 
-const RecordKind domain_record_kind = {
-        .path = OURS "domains/*.json",
-        ABOUT("0.4.0", "A guest's definition, snapshots, checkpoints, UEFI variables, TPM state and "
-                       "autostart. The guest's node writes them a second after a new definition, and else "
-                       "within a minute."),
-        FATE(WITH_NODE, REPLACED),
-        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
-        .version = 1,
-        .required = KEYS("node", "name", "xml"),
-};
-
 const RecordKind superseded_record_kind = {
         .path = OURS "superseded/*.json",
         ABOUT("0.4.0", "Says that `guest recover` has replaced a node's definition of a guest. That "
-                       "node removes the definition and the record."),
+                       "node removes the definition and the record. Written only while a member runs 0.6.0."),
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_DISPOSABLE,
         .required = KEYS("node", "name", "uuid", "to"),
@@ -188,7 +177,6 @@ const RecordKind *const guest_record_kinds[] = {
         &migration_record_kind,
         &export_record_kind,
         &definitions_record_kind,
-        &domain_record_kind,
         &superseded_record_kind,
         &rename_record_kind,
         &node_loss_record_kind,

@@ -15,7 +15,6 @@ extern const RecordKind outage_pause_record_kind;
 extern const RecordKind migration_record_kind;
 extern const RecordKind export_record_kind;
 extern const RecordKind definitions_record_kind;
-extern const RecordKind domain_record_kind;
 extern const RecordKind superseded_record_kind;
 extern const RecordKind rename_record_kind;
 extern const RecordKind node_loss_record_kind;

@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/guard-client.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/store.h"

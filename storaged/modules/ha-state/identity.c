@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/report.h"
 #include "wire/domain-xml.h"
@@ -44,16 +45,10 @@ HaUuid ha_uuid_read_local(const Core *c, const char *name)
 
 int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *xml = NULL;
-        int r = record_load_text(p, &ha_definition_record_kind, record, &xml, err);
-        const char *name = r >= 0 && xml ? str_skip(strstr(xml, "<name>") ?: "", "<name>") : NULL;
+        AUTO(ha_definition_deinit) HaDefinition d = { 0 };
 
-        if (!name)
-                return r;
-        *ret = strndup(name, strcspn(name, "</"));
-        if (!*ret)
-                return error_oom(err);
-        domain_xml_unescape(*ret);
+        TRY(ha_definition_identify(p, record, &d, err));
+        *ret = TAKE(d.name);
         return 0;
 }
 
@@ -69,10 +64,10 @@ bool ha_is_defined_here(const Paths *p, const char *record)
 
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err)
 {
-        AUTO(freep) char *xml = NULL;
+        AUTO(ha_definition_deinit) HaDefinition d = { 0 };
 
-        TRY(job_ha_definition_read(j, id, &xml, err));
-        *ret = find_uuid(xml);
+        TRY(job_ha_definition_identify(j, id, &d, err));
+        (void) snprintf(ret->text, sizeof(ret->text), "%s", d.uuid);
         return 0;
 }
 

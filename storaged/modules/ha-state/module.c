@@ -16,6 +16,7 @@ HaStateModuleState *ha_state_module_state(const Core *c)
 
 const Module ha_state_module = {
         .name = "ha-state",
+        .needs = MODULE_NEEDS("guest-record"),
         .background_tasks = MODULE_BACKGROUND_TASKS(&ha_use_background_task),
         .records = ha_state_record_kinds,
         .state = &state,

@@ -17,9 +17,19 @@ const RecordKind ha_guest_record_kind = {
 
 const RecordKind ha_definition_record_kind = {
         .path = OURS "ha/guests/*.xml",
-        ABOUT("0.3.0", "A guest's definition. The guest's owner writes it under the lock `storaged-ha`."),
+        ABOUT("0.3.0", "A separate copy of a guest's definition. The guest's owner writes it under the lock "
+                       "`storaged-ha`, but only while a member runs 0.6.0."),
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
+};
+
+const RecordKind ha_link_record_kind = {
+        .path = OURS "ha/links/*.json",
+        ABOUT("0.7.0", "The UUID and name of a resource's libvirt guest. Written under the lock `storaged-ha`."),
+        .decision = "0230",
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .required = KEYS("uuid", "name"),
 };
 
 const RecordKind ha_profile_record_kind = {
@@ -67,5 +77,5 @@ const RecordKind ha_synced_record_kind = {
 
 const RecordKind *const ha_state_record_kinds[] = {
         &ha_guest_record_kind,  &ha_definition_record_kind, &ha_profile_record_kind, &ha_node_record_kind,
-        &ha_report_record_kind, &ha_mode_record_kind,       &ha_synced_record_kind,  NULL,
+        &ha_report_record_kind, &ha_mode_record_kind,       &ha_synced_record_kind, &ha_link_record_kind, NULL,
 };

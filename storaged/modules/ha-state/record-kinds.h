@@ -5,6 +5,7 @@
 
 extern const RecordKind ha_guest_record_kind;
 extern const RecordKind ha_definition_record_kind;
+extern const RecordKind ha_link_record_kind;
 extern const RecordKind ha_profile_record_kind;
 extern const RecordKind ha_node_record_kind;
 extern const RecordKind ha_report_record_kind;

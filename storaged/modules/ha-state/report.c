@@ -168,23 +168,3 @@ int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, const
                 return error_oom(err);
         return write_changed(j, &ha_profile_record_kind, name, profile_fields, profile, lock, err);
 }
-
-int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err)
-{
-        AUTO(freep) char *name = NULL;
-
-        return record_name(id, &name) < 0 ? error_oom(err)
-                                          : job_record_read_text(j, &ha_definition_record_kind, name, ret, err);
-}
-
-int job_ha_definition_write(Job *j, const char *id, const char *xml, const ClusterLock *lock,
-                            struct storaged_error *err)
-{
-        AUTO(freep) char *name = NULL, *before = NULL;
-        int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_definition_read(j, id, &before, err);
-
-        assert(lock);
-        return r < 0 || str_eq(before, xml)
-                       ? r
-                       : job_record_write_text(j, &ha_definition_record_kind, name, xml, lock, err);
-}

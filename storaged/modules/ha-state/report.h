@@ -110,13 +110,9 @@ int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_
 /* Returns the profile as it is stored, or NULL without memory. */
 json_object *ha_profile_to_json(const HaProfile *profile);
 /*
- * These functions write a report, profile or definition, unless the file already has that content. `lock` is HA_LOCK.
+ * These functions write a report or a profile, unless the file already has that content. `lock` is HA_LOCK.
  * The resource's owner writes through ownership.h.
  */
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err);
 int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, const ClusterLock *lock,
                          struct storaged_error *err);
-int job_ha_definition_write(Job *j, const char *id, const char *xml, const ClusterLock *lock,
-                            struct storaged_error *err);
-/* Reads the cluster's definition of a guest. The caller frees *ret, which is NULL if there is no definition. */
-int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err);

@@ -468,6 +468,7 @@ int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct 
 static int forget(Job *j, const HaStore *s, const char *name, struct storaged_error *err)
 {
         TRY(job_record_remove(j, &ha_definition_record_kind, name, s->lock, err));
+        TRY(job_record_remove(j, &ha_link_record_kind, name, s->lock, err));
         TRY(job_record_remove(j, &ha_profile_record_kind, name, s->lock, err));
         return job_record_remove(j, &ha_guest_record_kind, name, s->lock, err);
 }

@@ -12,6 +12,7 @@
 #include "core/config/cluster-file.h"
 #include "modules/fencing/ability.h"
 #include "modules/guest/domain/portable.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/rules/command.h"
 #include "modules/ha/adopt.h"
@@ -175,9 +176,9 @@ static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
 static bool has_definition(Job *j, const char *id)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(freep) char *xml = NULL;
+        AUTO(ha_definition_deinit) HaDefinition d = { 0 };
 
-        return job_ha_definition_read(j, id, &xml, &ignored) >= 0 && xml;
+        return job_ha_definition_identify(j, id, &d, &ignored) >= 0 && (d.is_separate || d.uuid[0]);
 }
 
 /* Removes a resource's files, but keeps a local copy of its definition, because the guest's node may be dead. */
@@ -253,7 +254,7 @@ int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct stora
                 TRY(forget(j, &s, edit->id, err));
         /* Publish the UUID now, as another domain of this name may appear before the manager has found the guest. */
         if (is_new && xml)
-                TRY(job_ha_definition_write(j, edit->id, xml, s.lock, err));
+                TRY(job_ha_definition_link(j, edit->id, xml, s.lock, err));
         TRY(write_texts(j, &s, &t, err));
         if (is_removal) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT; /* a leftover record does no harm */

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/fault.h"
 #include "base/try.h"
+#include "modules/guest/domain/published-domain.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/local-resource.h"
@@ -66,15 +67,16 @@ static int rename_definition(Job *j, const LocalResource *r, const char *name, s
         AUTO(freep) char *renamed = NULL;
         bool was_agreed;
 
-        if (TRY(job_ha_ownership_find(j, r->guest.id, &owner, err)) == 0)
+        if (TRY(job_ha_ownership_take(j, r->guest.id, &owner, err)) == 0)
                 return ha_ownership_refuse(r->core, err);
-        if (!owner.definition)
+        if (!owner.definition.xml)
                 return 0;
-        was_agreed = str_eq(agreed, owner.definition);
-        renamed = copy_with_name(owner.definition, local);
+        was_agreed = str_eq(agreed, owner.definition.xml);
+        renamed = copy_with_name(owner.definition.xml, local);
         if (!renamed)
                 return error_set(err, -EAGAIN, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
-        TRY(job_ha_ownership_write_definition(j, &owner, renamed, err));
+        TRY(job_domain_publish_name(j, &owner, name, renamed, err));
+        TRY(job_ha_ownership_link(j, &owner, renamed, err));
         if (!was_agreed)
                 return 0;
         return record_store_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, renamed, NULL, err);

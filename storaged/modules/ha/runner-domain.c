@@ -15,6 +15,7 @@
 #include "modules/guest/domain/published-domain.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/volumes.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/store.h"
 #include "wire/json-literal.h"
@@ -85,6 +86,10 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         TRY(check(j, g, &p, err));
         if (!is_dry_run && p.domain.has_autostart)
                 TRY(job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err));
+        if (!is_dry_run) { /* HA finds the definition in the guest's record */
+                TRY(job_domain_inherit(j, g->name, err));
+                TRY(job_domain_publish(j, g->name, err));
+        }
         return portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 

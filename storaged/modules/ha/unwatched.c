@@ -9,7 +9,8 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/portable.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-record/record-kinds.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/identity.h"
 #include "wire/domain-xml.h"
 
@@ -56,25 +57,23 @@ static int prepare_profile(Job *j, const char *id, const char *uuid, const StrLi
 
 static int update_definition(Job *j, const HaStore *s, const HaSection *resource, int node, struct storaged_error *err)
 {
-        AUTO(freep) char *copy = NULL;
+        AUTO(ha_definition_deinit) HaDefinition copy = { 0 };
         AUTO_JSON *record = NULL;
-        char uuid[DOMAIN_UUID_SIZE];
-        const char *xml;
+        const char *xml, *uuid = copy.uuid;
 
-        TRY(job_ha_definition_read(j, resource->id, &copy, err));
-        domain_xml_read_uuid(copy, uuid);
-        if (!uuid[0])
+        TRY(job_ha_definition_identify(j, resource->id, &copy, err));
+        if (!copy.is_separate || !uuid[0])
                 return 0;
         TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
         xml = json_get_string(record, "xml");
-        if (!xml || str_eq(xml, copy))
+        if (!xml || str_eq(xml, copy.xml))
                 return 0;
         /* Another node's record may describe a leftover definition. */
         if (!str_eq(json_get_string(record, "node"), s->policy.nodes[node]) ||
             !str_eq(json_get_string(record, "name"), ha_resource_get_name(resource)))
                 return 0;
         TRY(prepare_profile(j, resource->id, uuid, &s->can_fence[node], s->lock, err));
-        return job_ha_definition_write(j, resource->id, xml, s->lock, err);
+        return job_ha_definition_link(j, resource->id, xml, s->lock, err);
 }
 
 int job_ha_update_unwatched(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)

@@ -3,7 +3,8 @@
 /*
  * Prepares the failover of guests that HA was not watching when their node was lost, as after the state `ignored`. HA's
  * copy of such a guest's definition dates from before that time. The node has meanwhile published the guest like any
- * other that is not under HA, so that record is the newer one.
+ * other that is not under HA, so that record is the newer one. This concerns only the separate copies that 0.6.0 has
+ * written or still needs (ha-state/definition.h).
  */
 #include "modules/ha/view.h"
 

@@ -14,6 +14,7 @@
 #include "core/volume/lost-holder.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "modules/guest-record/record.h"
 #include "modules/guest/domain/newest.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/guest/domain/published-domain.h"
@@ -249,16 +250,19 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         return job_volume(j, &call, NULL, err);
 }
 
-/* Defines the guest and takes its volumes. libvirt comes first, because it may reject the definition. */
+/* Takes the guest's record, defines it, and takes its volumes. libvirt comes before them, because it may reject the definition. */
 static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
+        const char *started_xml = rec->options.only_defines ? NULL : rec->portable.domain.xml;
+
+        TRY(job_superseded_take(j, rec->guest, rec->record, started_xml, err));
         TRY(job_definition_set_aside(j, "recovered", rec->guest->name, err));
         TRY(job_domain_define(j, rec->portable.domain.xml, err));
         TRY(job_portable_make_media_optional(j, rec->guest->name, &rec->portable, err));
         VEC_EACH (volume, &rec->volumes)
                 if (volume->lease != DISK_REF_LEASE_READ)
                         TRY(take_volume(j, rec, volume->volid, err));
-        return job_superseded_note(j, rec->guest, rec->options.only_defines ? NULL : rec->portable.domain.xml, err);
+        return 0;
 }
 
 static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
@@ -274,7 +278,7 @@ static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
                 r = job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err);
         if (r < 0)
                 return r;
-        return job_domain_publish(j, NULL, name, err);
+        return job_domain_publish(j, name, err);
 }
 
 /* The lock keeps two nodes from recovering one guest at the same time. */

@@ -272,7 +272,8 @@ static int replace_list(Job *j, json_object *rows, struct storaged_error *err)
         r = job_published_list_write(j, &old, rows, err);
         /* Other failures mean that the cluster directory does not work, which has its own alarm. */
         guest_module_state(c)->publish_error = r == -EFBIG || r == -ENOSPC ? r : 0;
-        return r;
+        /* If several nodes undefine a guest at once, only the last one to write its list sees that none has it. */
+        return r < 0 ? r : withdraw_undefined(j, old.rows, rows, err);
 }
 
 static int publish(Job *j, void *data, struct storaged_error *err)

@@ -87,6 +87,13 @@ char *domain_read_file(const Core *c, const char *top, const char *name)
         return xml;
 }
 
+void domain_read_uuid(const Core *c, const char *name, char ret[static DOMAIN_UUID_SIZE])
+{
+        AUTO(freep) char *xml = domain_read_file(c, "etc", name);
+
+        domain_xml_read_uuid(xml, ret);
+}
+
 char *domain_find_name(const Core *c, const char *uuid)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/job/job.h"
+#include "wire/domain-xml.h"
 #include "wire/guest.h"
 
 enum domain_action {
@@ -90,6 +91,8 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
 char *domain_read_file(const Core *c, const char *top, const char *name);
 /* The name of the defined domain with this UUID, or NULL. The caller frees it. */
 char *domain_find_name(const Core *c, const char *uuid);
+/* Reads the UUID from the file of the domain's definition. The result is "" if there is none. */
+void domain_read_uuid(const Core *c, const char *name, char ret[static DOMAIN_UUID_SIZE]);
 /* The first of libvirt's status files that contains the text, or NULL. The caller frees it. */
 char *domain_find_status(const Core *c, const char *text);
 /* The status file of the active guest with this UUID, or NULL. The caller frees it. */

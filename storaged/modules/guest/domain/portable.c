@@ -307,13 +307,14 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
  * Tells whether the disk list that storaged-guard sent from the guest's last node is newer than what storaged has
  * published from that node.
  */
-static bool is_news(const GuardNote *note, const HaLastRun *last)
+static bool is_news(const GuardNote *note, const HaOwnership *owner, const HaLastRun *last)
 {
-        return note->status_ns > last->status_ns;
+        /* While HA did not watch the guest, its disks may have changed without a new profile. */
+        return note->status_ns > last->status_ns && note->status_ns > owner->definition.disks_ns;
 }
 
 /* Returns 1 if the guest's last run had changes that were not published, although its node was not lost. */
-static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLastRun *last, struct storaged_error *err)
+static int has_ended_unseen(Job *j, const HaOwnership *owner, const char *xml, const HaLastRun *last, struct storaged_error *err)
 {
         AUTO(guard_note_deinit) GuardNote note = { 0 };
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -322,8 +323,8 @@ static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLas
 
         domain_xml_read_uuid(xml, uuid);
         r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
-        if (r >= 0 && is_news(&note, last))
-                r = job_ha_store_load_one(j, id, &s, &i, err);
+        if (r >= 0 && is_news(&note, owner, last))
+                r = job_ha_store_load_one(j, owner->id, &s, &i, err);
         if (r < 0)
                 return r;
         return i != HA_NONE && s.records[i].lost_s == 0;
@@ -340,7 +341,7 @@ static int replace_definition(Job *j, HaOwnership *owner, const char *name, cons
         int r = job_ha_profile_read(j, id, &profile, err);
 
         if (r >= 0)
-                r = has_ended_unseen(j, id, xml, &profile.last, err);
+                r = has_ended_unseen(j, owner, xml, &profile.last, err);
         if (r > 0 || (r == 0 && str_eq(profile.last.node, job_get_core(j)->node))) {
                 profile.last.has_ended_unseen |= r > 0;
                 free(TAKE(profile.last.node));
@@ -400,7 +401,7 @@ static int check_not_renamed(const Core *c, const char *id, const char *name, co
 static int adopt_copy(Job *j, HaOwnership *owner, const char *name, struct storaged_error *err)
 {
         const Paths *paths = &job_get_core(j)->paths;
-        const char *id = owner->id, *copy = owner->definition;
+        const char *id = owner->id, *copy = owner->definition.xml;
         AUTO(freep) char *agreed = NULL;
         AUTO(domain_deinit) Domain domain = { 0 };
         char uuid[DOMAIN_UUID_SIZE];
@@ -465,36 +466,12 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
         return job_domain_read(j, name, &p->domain, err);
 }
 
-typedef struct Published {
-        const char *id;
-        FsSeen seen;
-} Published;
-
-static int stat_definition(const Core *c, const char *id, FsSeen *ret)
-{
-        AUTO(freep) char *name = NULL, *path = NULL;
-
-        TRY(record_name(id, &name));
-        TRY(record_path(&c->paths, &ha_definition_record_kind, name, &path));
-        return fs_look(path, ret);
-}
-
-static int stat_copy(Core *c, void *data, struct storaged_error *err)
-{
-        Published *p = data;
-        int r = stat_definition(c, p->id, &p->seen);
-
-        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_DEFINITION, "can't read the definition of %s: %s"), p->id,
-                                 fs_strerror(r))
-                     : 0;
-}
-
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
 {
-        Published copy = { id };
+        AUTO(ha_definition_deinit) HaDefinition d = { 0 };
 
-        TRY(profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, stat_copy, &copy, err));
-        *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
+        TRY(profile->last.confirmed_s > 0 ? 0 : job_ha_definition_load(j, id, &d, err));
+        *ret = profile->last.confirmed_s ?: d.time_s;
         return 0;
 }
 
@@ -561,14 +538,14 @@ static int note_switch(Job *j, const DiskRef *disk, const DomainDisk *defined, c
         return r;
 }
 
-static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct storaged_error *err)
+static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p, HaLastRun *last, struct storaged_error *err)
 {
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
         AUTO(guard_note_deinit) GuardNote note = { 0 };
         const Core *c = job_get_core(j);
 
         TRY(guard_note_read(c->paths.root, p->domain.uuid, &note, err));
-        if (!is_news(&note, last))
+        if (!is_news(&note, owner, last))
                 return 0;
         if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
                 return error_oom(err);
@@ -586,13 +563,13 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
  * Updates what the HA profile of a stopped guest says about its last run. The definition is not marked as confirmed,
  * because a node that has taken the guest over may have rewritten it without checking the images.
  */
-static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed, HaProfile *stored,
+static int note_rest(Job *j, const HaOwnership *owner, const Portable *p, bool is_changed, HaProfile *stored,
                      struct storaged_error *err)
 {
-        int r = is_changed ? job_definition_get_time(j, id, stored, &stored->last.confirmed_s, err) : 0;
+        int r = is_changed ? job_definition_get_time(j, owner->id, stored, &stored->last.confirmed_s, err) : 0;
 
         if (r >= 0)
-                r = take_guards_note(j, p, &stored->last, err);
+                r = take_guards_note(j, owner, p, &stored->last, err);
         if (r >= 0 && stored->last.mirrors.n == 0 && str_set(&stored->last.node, job_get_core(j)->node) < 0)
                 return error_oom(err);
         return r;
@@ -604,15 +581,18 @@ static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed,
  * profile's data on the last run, such as a block job that was about to pivot, must stay for as long as the old copy
  * does.
  */
-static int write_copy(Job *j, HaOwnership *owner, const Portable *p, bool is_changed, const HaProfile *profile,
+static int write_copy(Job *j, HaOwnership *owner, const char *name, const Portable *p, bool is_changed, const HaProfile *profile,
                       const HaLastRun *before, struct storaged_error *err)
 {
+        const HaDefinition *present = &owner->definition;
+        const bool is_imported = present->is_separate && str_eq(present->xml, p->domain.xml);
         HaProfile first = *profile;
 
         if (is_changed || !p->domain.is_active)
                 first.last = *before;
         TRY(job_ha_ownership_write_profile(j, owner, &first, err));
-        TRY(job_ha_ownership_write_definition(j, owner, p->domain.xml, err));
+        TRY(job_domain_publish_for_ha(j, owner, name, p->domain.xml, is_imported ? present->time_s : 0, err));
+        TRY(job_ha_ownership_link(j, owner, p->domain.xml, err));
         return is_changed && p->domain.is_active ? job_ha_ownership_write_profile(j, owner, profile, err) : 0;
 }
 
@@ -641,9 +621,8 @@ static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged
         if (p.domain.is_active)
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else
-                TRY(note_rest(j, id, &p, is_changed, &stored, err));
-        TRY(write_copy(j, owner, &p, is_changed, &profile, &stored.last, err));
-        TRY(job_domain_publish(j, owner, name, err));
+                TRY(note_rest(j, owner, &p, is_changed, &stored, err));
+        TRY(write_copy(j, owner, name, &p, is_changed, &profile, &stored.last, err));
         if (str_eq(agreed, p.domain.xml))
                 return 0;
         return record_store_text(paths, &ha_synced_record_kind, id, p.domain.xml, NULL, err);
@@ -676,24 +655,6 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
         return !d.is_active && domain_has_definition(&d, agreed);
 }
 
-/*
- * Waits until this node's copy of the cluster directory is current. A node that returns to the cluster first reads its
- * old copy, in which it still owns the guests that have failed over. It gets a cluster lock only after that.
- *
- * Any lock will do. There are two, because a daemon that is killed while it takes one leaves it behind until it
- * expires, and that would hold up every HA guest of this node.
- */
-static int await_current_directory(Job *j, struct storaged_error *err)
-{
-        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(freep) char *name = xasprintf("ha-publish-%s", job_get_core(j)->node);
-        AUTO(freep) char *spare = xasprintf("ha-publish-spare-%s", job_get_core(j)->node);
-
-        if (job_lock(j, name, false, USEC_PER_SEC, &lock, &(struct storaged_error) STORAGED_ERROR_INIT) >= 0)
-                return 0;
-        return job_lock(j, spare, false, LOCK_WAIT_USEC, &lock, err);
-}
-
 /* Returns 1 if the definition was synchronized, and 0 if the resource belongs to another node or is gone. */
 static int sync_if_owner(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
 {
@@ -701,8 +662,7 @@ static int sync_if_owner(Job *j, const char *id, const char *name, bool is_autho
         AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
 
         TRY(lock_definition(j, id, &lock, err));
-        TRY(await_current_directory(j, err));
-        if (TRY(job_ha_ownership_find(j, id, &owner, err)) == 0)
+        if (TRY(job_ha_ownership_take(j, id, &owner, err)) == 0)
                 return 0;
         if (!is_authority || TRY(is_leftover(j, id, name, err)) > 0)
                 TRY(adopt_copy(j, &owner, name, err));

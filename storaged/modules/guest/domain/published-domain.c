@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Publishes each libvirt guest's definition and history in the cluster directory. A record is {"node", "name", "xml",
- * "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?, "autostart"?}. history.h and firmware.h in
- * helpers/guest/libvirt describe the members.
+ * Publishes each libvirt guest's definition and history in the cluster directory. A record is {"name", "xml",
+ * "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?, "autostart"?}, and has the members of
+ * guest-record/record.h. history.h and firmware.h in helpers/guest/libvirt describe the others.
  */
 #include "modules/guest/domain/published-domain.h"
 
@@ -15,9 +15,11 @@
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
+#include "modules/guest-record/record.h"
+#include "modules/guest/domain/copy.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/lineage.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/record-kinds.h"
@@ -86,37 +88,59 @@ static int add_migrating_snapshots(const Core *c, const char *uuid, json_object 
         return 0;
 }
 
-static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
-                       struct storaged_error *err)
+/* One replacement of a guest's record. */
+typedef struct Update {
+        const HaOwnership *ha; /* NULL unless HA's agent publishes the guest */
+        char uuid[DOMAIN_UUID_SIZE];
+        json_object *old;    /* the record as it was before libvirt was asked; NULL if there was none */
+        json_object *domain; /* libvirt's answer */
+        json_object *record;
+        uint64_t read_ns; /* when libvirt was asked */
+} Update;
+
+static void update_deinit(Update *u)
 {
-        TRY(job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err));
-        *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
-        if (json_add_uint(*ret_record, "version", domain_record_kind.version) < 0 ||
-            json_copy_members(*ret_record, *ret_domain, history) < 0 ||
-            json_add_string(*ret_record, "snapshots", json_get_string(*ret_domain, "packed")) < 0)
+        json_object_put(u->old);
+        json_object_put(u->domain);
+        json_object_put(u->record);
+}
+
+/* Reads the guest's record, and then what libvirt has. Returns -ESRCH if the guest is not defined. */
+static int read_domain(Job *j, const char *name, Update *u, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        domain_read_uuid(c, name, u->uuid);
+        if (u->uuid[0])
+                TRY(job_record_read(j, &domain_record_kind, u->uuid, &u->old, err));
+        u->read_ns = clock_usec(CLOCK_REALTIME) * 1000;
+        TRY(job_domain_call(j, "domain-read-all", name, NULL, &u->domain, err));
+        if (!str_eq(json_get_string(u->domain, "uuid"), u->uuid))
+                return error_set(err, u->uuid[0] ? -EAGAIN : -ESRCH,
+                                 MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
+        u->record = TEXTS("node", c->node, "name", name, "xml", json_get_string(u->domain, "xml"));
+        if (json_add_uint(u->record, "version", domain_record_kind.version) < 0 ||
+            json_copy_members(u->record, u->domain, history) < 0 ||
+            json_add_string(u->record, "snapshots", json_get_string(u->domain, "packed")) < 0)
                 return error_oom(err);
-        if (add_migrating_snapshots(job_get_core(j), json_get_string(*ret_domain, "uuid"), *ret_record) < 0)
+        if (add_migrating_snapshots(c, u->uuid, u->record) < 0)
                 return error_oom(err);
-        make_fit(*ret_record);
+        make_fit(u->record);
         return 0;
 }
 
-/* Writes `record` in place of `old`. Of an HA guest's record, only the owner may, and only if `old` is still there. */
-static int write_if_changed(Job *j, const HaOwnership *owner, const char *uuid, json_object *record, json_object *old,
-                            struct storaged_error *err)
+/* The only function that publishes a guest. It makes this node the record's owner, unless the record has changed. */
+static int write_update(Job *j, const Update *u, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO_JSON *present = NULL;
 
-        if (json_object_equal(record, old))
+        guest_record_stamp(job_get_core(j), u->record, u->old, u->read_ns);
+        if (json_object_equal(u->record, u->old))
                 return 0;
-        if (owner) {
-                TRY(job_ha_ownership_lock(j, owner, &lock, err));
-                TRY(job_record_read(j, &domain_record_kind, uuid, &present, err));
-                if (!json_object_equal(present, old))
-                        return ha_ownership_refuse(job_get_core(j), err);
-        }
-        return job_record_write(j, &domain_record_kind, uuid, record, lock, err);
+        TRY(job_guest_record_lock_unchanged(j, u->uuid, u->old, &lock, err));
+        if (u->ha)
+                TRY(job_ha_ownership_check(j, u->ha, u->uuid, u->old, err));
+        return job_record_write(j, &domain_record_kind, u->uuid, u->record, lock, err);
 }
 
 static bool is_ours(Job *j, json_object *record)
@@ -253,58 +277,100 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
         return json_get(answer, "firmware") ? check_growth(j, 0, answer, err) : 0;
 }
 
-/* Writes `record` in place of `old`, with the firmware's state from `firmware`, if the cluster has space for that. */
-static int replace_record(Job *j, const HaOwnership *owner, const char *uuid, json_object *record,
-                          json_object *firmware, json_object *old, struct storaged_error *err)
+/* Writes the update with the firmware's state from `firmware`, if the cluster has space for that. */
+static int write_with_firmware(Job *j, const Update *u, json_object *firmware, struct storaged_error *err)
 {
-        TRY(set_firmware(record, firmware, err));
-        TRY(check_growth(j, get_size(old), record, err));
-        return write_if_changed(j, owner, uuid, record, old, err);
+        TRY(set_firmware(u->record, firmware, err));
+        TRY(check_growth(j, get_size(u->old), u->record, err));
+        return write_update(j, u, err);
+}
+
+/* Begins an update that changes only some members of the record. u->record is NULL if there is none. */
+static int read_record(Job *j, const char *uuid, Update *u, struct storaged_error *err)
+{
+        (void) snprintf(u->uuid, sizeof(u->uuid), "%s", uuid);
+        u->read_ns = clock_usec(CLOCK_REALTIME) * 1000;
+        TRY(job_record_read(j, &domain_record_kind, uuid, &u->old, err));
+        if (u->old)
+                alloc_check(json_object_deep_copy(u->old, &u->record, NULL) >= 0);
+        return 0;
 }
 
 int job_domain_publish_firmware(Job *j, const HaOwnership *owner, const char *uuid, StrList *ret_paths,
                                 struct storaged_error *err)
 {
-        AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
+        AUTO(update_deinit) Update u = { owner };
+        AUTO_JSON *answer = NULL;
         int r;
 
-        TRY(job_record_read(j, &domain_record_kind, uuid, &old, err));
-        if (!is_ours(j, old) && !is_outdated(j, uuid, old))
+        TRY(read_record(j, uuid, &u, err));
+        if (!u.old || (!is_ours(j, u.old) && !is_outdated(j, uuid, u.old)))
                 return 0;
-        r = read_firmware(j, old, &answer, err);
+        r = read_firmware(j, u.old, &answer, err);
         JSON_EACH (path, json_get(answer, "paths"))
                 strlist_append(ret_paths, json_object_get_string(path));
-        if (json_object_deep_copy(old, &record, NULL) < 0)
-                return error_oom(err);
         if (r >= 0)
-                r = replace_record(j, owner, uuid, record, answer, old, err);
+                r = write_with_firmware(j, &u, answer, err);
         if (r == -EBUSY) /* a later owner's state is newer than this node's files */
                 return r;
         if (r < 0)
-                note_outdated(j, uuid, old);
+                note_outdated(j, uuid, u.old);
         else
-                note_outdated(j, uuid, is_ours(j, old) ? NULL : record);
+                note_outdated(j, uuid, is_ours(j, u.old) ? NULL : u.record);
         return r;
 }
 
-int job_domain_publish(Job *j, const HaOwnership *owner, const char *name, struct storaged_error *err)
+int job_domain_publish_name(Job *j, const HaOwnership *owner, const char *name, const char *xml,
+                            struct storaged_error *err)
 {
-        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
-        int r = read_domain(j, name, &domain, &record, err);
-        const char *uuid = json_get_string(domain, "uuid");
+        AUTO(update_deinit) Update u = { owner };
 
-        if (r >= 0)
-                r = job_record_read(j, &domain_record_kind, uuid, &old, err);
-        if (r >= 0)
-                r = replace_record(j, owner, uuid, record, old, old, err);
-        if (r != -ENOSPC && r != -EFBIG)
-                return r;
-        log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
-        if (!record)
+        TRY(read_record(j, owner->definition.uuid, &u, err));
+        if (!u.old)
                 return 0;
-        drop_history(record);
-        (void) write_if_changed(j, owner, uuid, record, old, err); /* note_outdated() covers a failure */
-        return 0;
+        JSON_SET(u.record, J_STRING("name", name), J_STRING("xml", xml));
+        return write_update(j, &u, err);
+}
+
+/* A full cluster directory costs the guest its snapshots, but never its definition. */
+static int write_or_drop_history(Job *j, const Update *u, struct storaged_error *err)
+{
+        int r = write_with_firmware(j, u, u->old, err);
+
+        if (r == -ENOSPC || r == -EFBIG) {
+                log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s",
+                            json_get_string(u->record, "name"), err->text);
+                drop_history(u->record);
+                r = write_update(j, u, err);
+        }
+        if (r >= 0)
+                copy_remember(job_get_core(j), u->uuid, u->record);
+        return r;
+}
+
+int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(update_deinit) Update u = { 0 };
+        int r = -EBUSY;
+
+        /* This node's background task may publish the guest at the same time. */
+        for (int i = 0; r == -EBUSY && i < 3; i++) {
+                update_deinit(&u);
+                u = (Update) { 0 };
+                TRY(read_domain(j, name, &u, err));
+                r = write_or_drop_history(j, &u, err);
+        }
+        return r;
+}
+
+int job_domain_publish_for_ha(Job *j, const HaOwnership *owner, const char *name, const char *xml, uint64_t time_s,
+                              struct storaged_error *err)
+{
+        AUTO(update_deinit) Update u = { owner };
+
+        TRY(read_domain(j, name, &u, err));
+        JSON_SET(u.record, J_STRING("xml", xml), J_IF(time_s > 0, J_UINT("time", time_s)));
+        return write_or_drop_history(j, &u, err);
 }
 
 bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
@@ -319,17 +385,50 @@ bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
         return json_get_bool(record, "lacks-history", false);
 }
 
+/* Returns 1 if the guest's record must outlast its definition on this node, else 0. */
+static int is_needed_elsewhere(Job *j, const char *uuid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList resources = STRLIST_INIT, nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        /* A node of 0.6.0 publishes a stopped guest only if that has no record. */
+        if (releases_find_before(c, "0.7.0"))
+                return 0;
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local)
+                        strlist_append(&nodes, m->name);
+        TRY(job_keep_nodes_that_define(j, uuid, &nodes, err));
+        TRY(job_list_ignored_domains(j, &resources, err));
+        return nodes.n > 0 || strlist_has(&resources, uuid);
+}
+
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO_JSON *record = NULL;
+        const char *owner;
 
+        copy_forget(job_get_core(j), uuid);
         TRY(job_list_ha_domains(j, &under_ha, err));
         TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
-        /* Keep a record that another node has published, and that of an HA guest, which the guest's next node needs. */
-        if (strlist_has(&under_ha, uuid) || !is_ours(j, record))
+        owner = guest_record_get_owner(record);
+        /* Keep another node's record, and that of an HA guest, which the guest's next node needs. */
+        if (!record || strlist_has(&under_ha, uuid))
                 return 0;
-        return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
+        if (owner && !str_eq(owner, job_get_core(j)->node))
+                return 0;
+        /* A recovery that has failed here leaves the guest to the node that has published it. */
+        const bool is_needed = TRY(is_needed_elsewhere(j, uuid, err)) > 0 || (owner && !is_ours(j, record));
+        if (is_needed && !owner)
+                return 0;
+        TRY(job_guest_record_lock_unchanged(j, uuid, record, &lock, err));
+        if (!is_needed)
+                return job_record_remove(j, &domain_record_kind, uuid, lock, err);
+        guest_record_release(record);
+        return job_record_write(j, &domain_record_kind, uuid, record, lock, err);
 }
 
 /*
@@ -448,77 +547,62 @@ static bool is_just_defined(const Core *c, const char *name)
         return domain_query(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
 }
 
-static bool has_same_disks(json_object *record, json_object *old)
+static bool is_online(const Core *c, const char *node)
 {
-        AUTO(domain_disks_deinit) DomainDisks ours = { 0 }, theirs = { 0 };
+        const Member *m = membership_find(c->members, node);
 
-        if (domain_xml_read_disks(json_get_string(record, "xml") ?: "", &ours) < 0 ||
-            domain_xml_read_disks(json_get_string(old, "xml") ?: "", &theirs) < 0)
+        return m && m->is_online;
+}
+
+/*
+ * Returns 1 if this node takes a record that it does not own, or keeps one that it does, else 0. The definition here
+ * has been found current.
+ *
+ * Merely defining the guest does not take the record from another node, because many nodes may define it, including the
+ * target of a migration that then fails. Starting the guest does take it. So does a change of its disks, which outdates
+ * the other nodes' definitions.
+ */
+static int wants_record(Job *j, const Round *round, const Copy *copy, json_object *old, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const char *owner = guest_record_get_owner(old);
+
+        /* The record may lack an owner only because the original of a restored copy is migrating. */
+        if (!owner && json_get(json_get(round->before, copy->name), "restored"))
+                return TRY(job_copy_is_unrelated(j, copy, NULL, err)) == 0;
+        if (!owner || copy->is_running || !membership_find(c->members, owner))
+                return 1;
+        /* While `guest recover` takes the guest from a dead node, libvirt still lacks its snapshots. */
+        if (str_eq(owner, c->node))
+                return is_ours(j, old) || is_online(c, json_get_string(old, "node"));
+        return round->before && !guest_record_has_same_disks(copy->xml, json_get_string(old, "xml"));
+}
+
+/* Returns 1 if this node may write the update, else 0. */
+static int may_write(Job *j, const Round *round, const Update *u, struct storaged_error *err)
+{
+        const Copy copy = { u->uuid, json_get_string(u->record, "name"), json_get_string(u->record, "xml"),
+                            .is_running = json_get_bool(u->domain, "running", false) };
+        json_object *row = json_get(round->after, copy.name);
+        const int verdict = TRY(job_copy_judge(j, &copy, u->old, err));
+        const int r = verdict == COPY_CURRENT ? TRY(wants_record(j, round, &copy, u->old, err)) : 0;
+        const bool is_kept_out = verdict == COPY_CURRENT && r == 0 && !guest_record_get_owner(u->old);
+
+        if (verdict == COPY_UNRELATED || is_kept_out)
+                JSON_SET(row, J_BOOL01("restored", true));
+        if (u->old && guest_record_has_same_disks(copy.xml, json_get_string(u->old, "xml")))
+                copy_remember(job_get_core(j), u->uuid, u->old);
+        return r;
+}
+
+/* Whether the record's disks will be those of a stopped guest's edit, while another node may be running the guest. */
+static bool is_idle_edit(Job *j, const Update *u)
+{
+        if (!u->old || json_get_bool(u->domain, "running", false))
                 return false;
-        VEC_EACH (disk, &ours.all) {
-                const DomainDisk *other = domain_disks_find(&theirs, disk->slot);
-
-                if (!other || !str_eq(other->image, disk->image))
-                        return false;
-        }
+        if (str_eq(guest_record_get_owner(u->old), job_get_core(j)->node))
+                return is_ours(j, u->old) && json_get_bool(u->old, "idle", false);
         return true;
-}
-
-/*
- * 1 if another member defines this UUID with unrelated disks, so that the domain here is a restored copy; else 0. With
- * an `owner`, only that member counts.
- */
-static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory all = { 0 };
-        const Guest *ours = NULL;
-
-        TRY(job_add_recorded_domains(j, &all, err));
-        INVENTORY_EACH (g, &all)
-                if (str_eq(g->uuid, uuid) && str_eq(g->node, job_get_core(j)->node))
-                        ours = g;
-        if (!ours) /* the domain has just been undefined, or its disks are unknown */
-                return 1;
-        INVENTORY_EACH (g, &all) {
-                if (!str_eq(g->uuid, uuid) || (owner && !str_eq(g->node, owner)))
-                        continue;
-                if (!lineage_is_shared(ours, g))
-                        return 1;
-        }
-        return 0;
-}
-
-/*
- * Returns 1 if this node may write the guest's published record, else 0.
- *
- * Merely defining the guest does not take the record over from another node, because many nodes may define it,
- * including the target of a migration that then fails. Starting the guest does take it over. So does adding a layer to
- * its disks, because libvirt's hook learns from the record which node has changed the disks last.
- *
- * A copy of the guest that was restored from an export never takes the record over.
- */
-static int may_write(Job *j, const Round *round, json_object *old, json_object *record, json_object *domain,
-                     struct storaged_error *err)
-{
-        const char *name = json_get_string(record, "name"), *owner = json_get_string(old, "node");
-        int r;
-
-        /*
-         * Don't create a missing record for a copy that was restored from an export. The record may be missing only
-         * because the original guest, which has the same UUID, is migrating.
-         */
-        if (is_ours(j, old) || (!old && !json_get(json_get(round->before, name), "restored")))
-                return 1;
-        if (old && !membership_find(job_get_core(j)->members, owner))
-                return 1;
-        if (old && has_same_disks(record, old))
-                return json_get_bool(domain, "running", false);
-        r = is_restored_copy(j, json_get_string(domain, "uuid"), owner, err);
-        if (r < 0)
-                return r;
-        if (r == 0)
-                return round->before || json_get_bool(domain, "running", false);
-        return json_add_bool01(json_get(round->after, name), "restored", true) < 0 ? error_oom(err) : 0;
 }
 
 static bool can_inherit(Job *j, const char *name, json_object *old)
@@ -530,32 +614,43 @@ static bool can_inherit(Job *j, const char *name, json_object *old)
 /* Publishes a guest that has changed. Returns the size of its record, or 0 if the record is not this node's. */
 static int publish_changed(Job *j, Round *round, const char *name, json_object *row, struct storaged_error *err)
 {
-        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
+        AUTO(update_deinit) Update u = { 0 };
         const uint64_t share = get_share(job_get_core(j)), free_bytes = share - MIN(round->bytes, share);
-        int r = read_domain(j, name, &domain, &record, err);
-        const char *uuid = json_get_string(domain, "uuid");
+        int r = read_domain(j, name, &u, err);
 
         if (r >= 0 && !round->has_read_ha)
                 round->has_read_ha = (r = job_list_watched_domains(j, &round->under_ha, err)) >= 0;
-        if (r < 0 || sorted_has(&round->under_ha, uuid))
+        if (r < 0 || sorted_has(&round->under_ha, u.uuid))
                 return r == -ESRCH ? 0 : r;
-        r = job_record_read(j, &domain_record_kind, uuid, &old, err);
-        if (r >= 0 && can_inherit(j, name, old))
-                r = job_domain_inherit(j, name, err);
-        if (json_add_string(row, "uuid", uuid) < 0)
-                return error_oom(err);
-        if (r >= 0)
-                r = may_write(j, round, old, record, domain, err);
-        if (r <= 0)
-                return r;
-        if (get_size(record) > free_bytes) {
+        if (can_inherit(j, name, u.old))
+                TRY(job_domain_inherit(j, name, err));
+        JSON_SET(row, J_STRING("uuid", u.uuid));
+        if (TRY(may_write(j, round, &u, err)) == 0)
+                return 0;
+        if (get_size(u.record) > free_bytes)
+                drop_history(u.record);
+        /* An existing record is kept current, because an outdated one would let an outdated definition start. */
+        if (get_size(u.record) > free_bytes && !u.old) {
                 json_object_object_del(row, "uuid");
                 log_warning("the cluster has no room for a copy of the definition of guest %s", name);
-                return is_ours(j, old) ? job_record_remove(j, &domain_record_kind, uuid, NULL, err) : 0;
+                return 0;
         }
-        TRY(add_for_recovery(j, record, domain, old, free_bytes, row, err));
-        TRY(write_if_changed(j, NULL, uuid, record, old, err));
-        return (int) get_size(record);
+        TRY(add_for_recovery(j, u.record, u.domain, u.old, free_bytes, row, err));
+        JSON_SET(u.record, J_IF(is_idle_edit(j, &u), J_BOOL01("idle", true)));
+        TRY(write_update(j, &u, err));
+        copy_remember(job_get_core(j), u.uuid, u.record);
+        return (int) get_size(u.record);
+}
+
+/* Returns 1 if a guest that this node defines, but has not published, has a record without an owner. */
+static int is_released(Job *j, json_object *known, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+
+        if (!json_get(known, "uuid") || json_get_int(known, "bytes", 0) > 0)
+                return 0;
+        TRY(job_record_read(j, &domain_record_kind, json_get_string(known, "uuid"), &record, err));
+        return record && !guest_record_get_owner(record);
 }
 
 /* Returns a number that changes with the guest's autostart link, and with the firmware files that `row` names. */
@@ -579,7 +674,8 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                     *row = json_ensure(round->after, name, json_object_new_object);
         const uint64_t beside = stat_other_files(job_get_core(j), name, known);
         const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
-        const bool is_withdrawn = json_get(known, "uuid") && !sorted_has(&round->uuids, json_get_string(known, "uuid"));
+        const bool is_missing = json_get(known, "uuid") && !sorted_has(&round->uuids, json_get_string(known, "uuid"));
+        const bool is_withdrawn = is_missing || TRY(is_released(j, known, err)) > 0;
         int bytes = (int) json_get_int(known, "bytes", 0);
         const bool is_active = domain_query(job_get_core(j), "run", name).inode != 0;
         /* Once the guest has started here, this node takes over its published record from any other node. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest-record/record.h"
 #include "modules/guest/domain/stranded.h"
 
 #include "base/alloc.h"

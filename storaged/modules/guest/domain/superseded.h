@@ -8,11 +8,16 @@
 #include "wire/guest.h"
 
 /*
- * Records that this node has taken the guest from g->node. `xml` is the definition with which the guest is started, or
- * NULL if it stays stopped.
+ * Takes the record of the guest from g->node, and notes the recovery in it. Fails if the record has changed since
+ * `record` was read. `xml` is the definition with which the guest is started, or NULL if it stays stopped.
  */
-int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged_error *err);
-/* Fails with -ESTALE if this node's definition is outdated because the guest was recovered on another node. */
-int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
+int job_superseded_take(Job *j, const Guest *g, json_object *record, const char *xml, struct storaged_error *err);
+/*
+ * Returns 1 if the guest with this record, which may be NULL, was recovered from this node, and its definition here
+ * dates from before. Otherwise returns 0.
+ */
+int job_superseded_applies(Job *j, const char *uuid, json_object *record, struct storaged_error *err);
+/* Fails with -ESTALE, names the node that has recovered the guest, and has the definition removed. */
+int job_superseded_refuse(Job *j, const char *uuid, json_object *record, struct storaged_error *err);
 /* Undefines the local guests that were recovered on other nodes, and keeps a copy of each definition. */
 extern const BackgroundTask superseded_background_task;

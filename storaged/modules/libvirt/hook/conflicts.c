@@ -15,7 +15,6 @@
 #include "core/volume/held.h"
 #include "core/volume/state.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/domain/superseded.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/move/move.h"
 #include "wire/command-name.h"
@@ -139,75 +138,6 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
         return 0;
 }
 
-/* --- conflicts with the guest definitions that other nodes have published */
-
-/* Two files that are the same drive of one guest, in our definition and in that of another node. */
-typedef struct Versions {
-        const char *ours, *theirs;
-        bool is_ours_above; /* our file is an overlay of the other node's file */
-        /*
-         * The other node's definition was changed more recently. This decides which device is newer, because devices
-         * have no mtime.
-         */
-        bool is_theirs_last;
-} Versions;
-
-static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
-{
-        const Versions *v = data;
-        struct stat ours, theirs;
-
-        (void) is_ending, (void) err;
-        if (stat(v->ours, &ours) < 0 || !S_ISREG(ours.st_mode))
-                return !v->is_ours_above && stat(v->theirs, &theirs) == 0;
-        /*
-         * An empty overlay hides no data. Its base only looks newer because QEMU flushes it after making the overlay.
-         */
-        if (v->is_ours_above && ours.st_size <= EMPTY_OVERLAY_BYTES)
-                return 0;
-        if (stat(v->theirs, &theirs) < 0 || !S_ISREG(theirs.st_mode))
-                return v->is_theirs_last;
-        return theirs.st_mtim.tv_sec > ours.st_mtim.tv_sec ||
-               (theirs.st_mtim.tv_sec == ours.st_mtim.tv_sec && theirs.st_mtim.tv_nsec > ours.st_mtim.tv_nsec);
-}
-
-static bool has_layer(const Guest *g, const DiskRef *layer)
-{
-        GUEST_EACH_DISK_REF (n, g)
-                if (n->role == DISK_REF_BACKING && disk_ref_is_current(n) && str_eq(n->path, layer->path))
-                        return layer->volid;
-        return false;
-}
-
-/*
- * Refuses a disk whose file is outdated according to another node's definition of the guest. An external snapshot, and
- * its later commit or pull, change the definition only on the node where they run. The file that the guest has left
- * still exists, so an older definition could start on it.
- */
-static int check_outdated(Job *j, const Guest *g, const DiskRef *disk, const Guest *other, struct storaged_error *err)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        const DiskRef *theirs = guest_find_slot(other, disk);
-        AUTO_JSON *last = NULL;
-        Versions v = { disk->path };
-        int r;
-
-        if (!theirs || !theirs->path || str_eq(theirs->path, disk->path))
-                return 0;
-        v.theirs = theirs->path;
-        v.is_ours_above = has_layer(g, theirs);
-        if (!v.is_ours_above && !has_layer(other, disk) && !file_has_same_stem(theirs->volid, disk->volid))
-                return 0;
-        if (v.is_ours_above && job_record_read(j, &domain_record_kind, g->uuid, &last, &ignored) >= 0)
-                v.is_theirs_last = str_eq(json_get_string(last, "node"), other->node);
-        r = job_thread(j, "comparing two disks", is_theirs_newer, &v, err);
-        return r <= 0 ? r
-                      : error_set(err, -EBUSY,
-                                  "on node '%s' its disk is %s, with newer data than %s: copy the definition from "
-                                  "there. If this one is right, correct or remove the other",
-                                  other->node, v.theirs, v.ours);
-}
-
 static int check_disks(Job *j, const Start *s, struct storaged_error *err)
 {
         const Guest *g = s->guest;
@@ -215,9 +145,6 @@ static int check_disks(Job *j, const Start *s, struct storaged_error *err)
                 if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
                 TRY(check_stray(j, disk, err));
-                INVENTORY_EACH (other, &s->defined)
-                        if (!s->is_arriving && str_eq(other->uuid, g->uuid))
-                                TRY(check_outdated(j, g, disk, other, err));
         }
         return 0;
 }
@@ -336,7 +263,6 @@ int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storage
         if (!has_shareable(g))
                 (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
         (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
-        TRY(job_superseded_check(j, g, err));
         TRY(check_disks(j, &s, err));
         GUEST_EACH_DISK_REF (ours, g)
                 if (may_conflict(g, ours))

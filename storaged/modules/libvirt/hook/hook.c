@@ -22,6 +22,7 @@
 #include "core/volume/voided-task.h"
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/domain/copy.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/domain/unsaved.h"
@@ -414,14 +415,28 @@ static int check_not_leaving(Job *j, Hook *h, const GuestVolume *v, const Volume
                 v->volid, volume_get_target(records));
 }
 
+static Copy describe_copy(const Hook *h)
+{
+        return (Copy) { h->event.uuid, h->event.name, h->event.xml ?: "", &h->definition.guest };
+}
+
+static bool is_announced(const Hook *h)
+{
+        return get_usec_since_announcement(h) < ANNOUNCED_USEC;
+}
+
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const StartAttempt start = hook_event_get_start(&h->event);
         const Migration *m = &h->migration;
+        const Copy copy = describe_copy(h);
+
         TRY(job_ha_admit_domain(j, h->event.name, err));
         TRY(job_definition_check(j, &h->definition, err));
-        if (!m->name)
-                TRY(job_conflicts_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
+        if (!m->name) {
+                TRY(job_conflicts_check(j, &h->definition.guest, is_announced(h), err));
+                TRY(job_copy_check_start(j, &copy, is_announced(h), err));
+        }
         TRY(for_all(j, h, check_not_leaving, err));
         if (is_plain_start(h))
                 TRY(job_unsaved_check_start(j, h->event.name, &h->definition.guest, err));
@@ -487,12 +502,16 @@ static int await_readers(Job *j, const Hook *h, struct storaged_error *err)
 
 static int admit_start(Job *j, Hook *h, struct storaged_error *err)
 {
+        const Copy copy = describe_copy(h);
+
         TRY(check_start(j, h, err));
         MODULES_NOTIFY(yield_backup, j, h->event.uuid, GUEST_WILL_START);
         TRY(ask_for_tickets(j, h, err));
         TRY(activate_or_undo(j, h, err));
         TRY(await_readers(j, h, err));
-        return job_definition_check_headers(j, &h->definition, err);
+        TRY(job_definition_check_headers(j, &h->definition, err));
+        /* The target of a migration takes the record once the guest runs there. */
+        return h->migration.name || is_announced(h) ? 0 : job_copy_take_for_start(j, &copy, err);
 }
 
 static int on_prepare(Job *j, Hook *h, struct storaged_error *err)

@@ -339,9 +339,13 @@ static int drop_published(Job *j, const RecordKind *kind, const char *node, stru
         AUTO(record_list_deinit) RecordList records = { 0 };
         int r = kind->leave == LEAVE_WITH_NODE ? job_record_list(j, kind, &records, err) : 0;
 
-        VEC_EACH (record, &records)
-                if (r >= 0 && str_eq(json_get_string(record->data, "node") ?: record->name, node))
+        VEC_EACH (record, &records) {
+                /* A guest that has failed over has a new owner before that publishes it. */
+                const char *owner = json_get_string(record->data, "owner") ?: json_get_string(record->data, "node");
+
+                if (r >= 0 && str_eq(owner ?: record->name, node))
                         r = job_record_remove(j, kind, record->name, NULL, err);
+        }
         return r;
 }
 
