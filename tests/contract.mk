@@ -3,7 +3,7 @@
 CONTRACT_DIR := $(B)/tests/contract
 CONTRACT_BIN := $(CONTRACT_DIR)/test-contract $(CONTRACT_DIR)/test-abi
 ABI_BROKEN := wrong-abi too-small no-list no-entry bad-default
-ABI_PLUGINS := $(ABI_BROKEN:%=$(CONTRACT_DIR)/broken-%.so)
+ABI_PLUGINS := $(CONTRACT_DIR)/minimal-plugin.so $(ABI_BROKEN:%=$(CONTRACT_DIR)/broken-%.so)
 CONTRACT_CC = $(CC) $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS)
 
 .PHONY: contract-binaries check-contract
@@ -14,6 +14,10 @@ $(CONTRACT_DIR)/test-%: tests/contract/test-%.c tests/contract/harness.c tests/c
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  TEST    $@")
 	$(Q)$(CONTRACT_CC) $(CPPFLAGS_OURS) -Istoraged -Itests/contract -o $@ $(filter %.c,$^) $(B)/libstoraged.a -lcmocka $(LIBS_COMMON)
+
+$(CONTRACT_DIR)/minimal-plugin.so: tests/abi/minimal-plugin.c storaged/include/storaged/plugin.h
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CONTRACT_CC) $(CPPFLAGS_OURS) -shared -Wl,--version-script=plugins/plugin.map -o $@ $<
 
 $(CONTRACT_DIR)/broken-%.so: tests/abi/broken-plugin.c storaged/include/storaged/plugin.h
 	$(Q)mkdir -p $(@D)

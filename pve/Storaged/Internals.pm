@@ -149,6 +149,7 @@ my %TABLE = (
     },
     allocation => {
         library   => $STORAGE,
+        packages  => [$STORAGE],
         function  => 'vdisk_alloc',
         arguments => { format => { at => 3, named => qr/fmt|format/ } },
         purpose   => 'tells whether the caller has named the format of a new volume',

@@ -65,7 +65,7 @@ class Kills(Moving, DaemonTest):
 
     def clear(self):
         for volume in self.d.volids("aa") + self.d.volids("bb"):
-            self.d.pvesm("free", volume)
+            self.d.pvesm("free", volume, "--force")
 
     def live_case(self, step, victim, has_config=True):
         volumes = [self.disk("aa"), self.disk("aa", "qcow2")]

@@ -334,7 +334,7 @@ class LibvirtGuest(Guest):
         """Waits until HA has the definition with or without that text. Otherwise the result of a power cut would depend on the timing."""
         if self.has_ha:
             loop = "until" if is_present else "while"
-            self.w.peek(self.home, f"timeout 60 sh -c '{loop} grep -q {pattern} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
+            self.w.peek(self.home, f"timeout 60 sh -c '{loop} grep -q {pattern} /etc/pve/priv/storaged/domains/*.json; do sleep 0.2; done'")
 
     def follow_storage(self, old, new):
         """Its definition has paths."""

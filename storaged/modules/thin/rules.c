@@ -35,7 +35,7 @@
 #define LOAN_STEPS_MIN 4
 #define LOAN_STEPS_MAX 64
 #define LOAN_STEPS_WIPED 6
-#define LOAN_GROUP_SHARE 8
+#define LOAN_GROUP_SHARE 4
 #define LOAN_FACTOR 4
 
 uint64_t thin_get_write_cost(const ThinFill *f)

@@ -493,7 +493,8 @@ class Proxmox(RoomCase):
     def test_a_fleecing_image_borrows_only_ahead_of_its_data(self):
         name = f"vm-{self.vmid}-fleece-0"
         size = f"$(blockdev --getsize64 /dev/ibm/{name}.qcow2)"
-        self.assertEqual(self.job(800, ("activate_volumes", [f"ibm:{name}.qcow2"]), ("run_job", f"test {size} -le {32 * self.STEP * MIB}"), name=name), "")
+        check = "run_job", f"test {size} -le {32 * self.STEP * MIB}"
+        self.assertEqual(self.job(800, ("activate_volumes", [f"ibm:{name}.qcow2"]), check, name=name), "")
         self.wait_returned()
 
     def test_a_new_volume_has_its_device(self):

@@ -144,7 +144,7 @@ class Writers(ThinCase):
     def test_a_raw_image_over_a_qcow2_volume_is_called_that(self):
         self.new_disk()
         self.sh(f"yes | dd of={self.device} bs=1M count=4 iflag=fullblock conv=fsync status=none; pvesm deactivate {self.volume}")
-        self.refused(1, f"pvesm snapshot {self.volume} s1", "a raw image was written over it")
+        self.refused(1, f"pvesm snapshot add {self.volume} s1", "a raw image was written over it")
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -74,6 +75,28 @@ class LibvirtNode(HaNode):
 
 
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd and QEMU")
+class Published:
+    """The cluster's definition of the HA guest vm:web, as a node sees it."""
+
+    def __init__(self, node):
+        self.link = Path(node.pve, "priv/storaged/ha/links/vm%3Aweb.json")
+
+    def exists(self):
+        return self.link.exists()
+
+    def path(self):
+        return self.link.parents[2] / "domains" / (json.loads(self.link.read_text())["uuid"] + ".json")
+
+    def record(self):
+        return json.loads(self.path().read_text())
+
+    def read_text(self):
+        return self.record()["xml"]
+
+    def write_text(self, xml):
+        self.path().write_text(json.dumps(self.record() | {"xml": xml, "time": int(time.time())}))
+
+
 class LibvirtCase(HaCase):
     node_class = LibvirtNode
 

@@ -96,7 +96,8 @@ class Routes(AccessTest):
             self.assertEqual({name: declared[name] for name in names}, dict.fromkeys(names, text))
 
     def test_no_change_is_open_to_all_users(self):
-        self.assertEqual([title(r) for r in self.of_kind("user", "filtered") if r["method"] != "GET" and not r["access"]["conditional"]], [])
+        changes = [title(r) for r in self.of_kind("user", "filtered") if r["method"] != "GET" and not r["access"]["conditional"]]
+        self.assertEqual(changes, ["DELETE /access/ticket"], "only logging out needs no privilege")
 
     def test_every_route_with_every_role(self):
         wrong = []

@@ -271,7 +271,7 @@ class BadInput(DaemonTest):
                      ("rename", gone, "--vmid", "101"), ("template", gone), ("copy", gone, "local"), ("clone", "st:100/base-100-disk-9.raw", "101"),
                      ("snapshot", "add", qcow2, "a1"), ("snapshot", "list", qcow2), ("snapshot", "rollback", qcow2, "a1"), ("notes", backup, "x"), ("protect", backup, "1")]:
             with self.subTest(args=args):
-                volname = args[1].split(":", 1)[1]
+                volname = next(arg for arg in args if arg.startswith("st:")).removeprefix("st:")
                 self.cli_refused(self.d.pvesm(*args, check=False), 255, f'dir storage "st" has no volume "{volname}"')
         for args, status, words in [(("add", "floppy", "new"), 2, "this node has plugins for cephfs, cifs, dir,"),
                                     (("lun",), 255, "incomplete command 'pvesm lun'"),

@@ -107,7 +107,7 @@ class Health(Admin):
         with open(self.keyring, "w", encoding="utf-8") as f:
             f.write(self.new_key("small", mon="profile rbd", osd="profile rbd pool=rbd"))
         self.there += ("--username", "small")
-        self.refused(self.ceph("pool", "create", "mine", check=False), "permission denied", "client.small", "administrator")
+        self.refused(self.ceph("pool", "add", "mine", check=False), "permission denied", "client.small", "administrator")
         self.assertNotIn("mine", self.pools())
 
     def test_without_a_cluster(self):
@@ -334,18 +334,18 @@ class Degraded(Admin):
 
 class Pools(Admin):
     def test_made_ready_listed_changed_removed(self):
-        self.ceph("pool", "create", "kube", "--size", "1")
+        self.ceph("pool", "add", "kube", "--size", "1")
         self.assertEqual(self.applications("kube"), ["rbd"])
         self.assertIn("kube", self.ceph("pool", "list").out)
         self.ceph("pool", "set", "kube", "--quota-bytes", str(1 << 30))
         pool, = [p for p in self.mon("osd dump")["pools"] if p["pool_name"] == "kube"]
         self.assertEqual(pool["quota_max_bytes"], 1 << 30)
-        self.ceph("pool", "destroy", "kube")
+        self.ceph("pool", "remove", "kube")
         self.assertNotIn("kube", self.pools())
         self.assertEqual(self.checks(), {})
 
     def test_changes_that_would_stop_guests_are_refused(self):
-        self.ceph("pool", "create", "kube", "--size", "1")
+        self.ceph("pool", "add", "kube", "--size", "1")
         self.python("io('kube').write_full('data', b'x' * (1 << 20))")
         wait_until(lambda: any(p["name"] == "kube" and p["stats"]["stored"] >= 1 << 20 for p in self.mon("df")["pools"]), "Ceph has counted it", 60)
         for change in "--quota-bytes 500", "--quota-objects 1", "--size 3", "--size 2 --min_size 2":
@@ -362,41 +362,41 @@ class Pools(Admin):
             with self.subTest(point):
                 self.d.stop()
                 self.d = self.start_daemon(env={"STORAGED_FAULTS": f"{point}=kill"})
-                self.refused(self.ceph("pool", "create", "kube", "--add-storage", "kubestore", check=False))
+                self.refused(self.ceph("pool", "add", "kube", "--add-storage", "kubestore", check=False))
                 self.assertEqual("kube" in self.pools(), point != "rbd.pool-create.noted", "it was killed in the middle")
                 if point.startswith("rbd."):
                     self.d.stop()
                 else:
                     self.d.wait_dead()  # storaged itself
                 self.d = self.start_daemon()
-                self.ceph("pool", "create", "kube", "--add-storage", "kubestore")
+                self.ceph("pool", "add", "kube", "--add-storage", "kubestore")
                 self.assertEqual(self.applications("kube"), ["rbd"])
                 self.d.settled("kubestore", "active")
                 self.assertEqual(os.listdir(os.path.join(self.d.root, "etc/pve/priv/ceph")), ["kubestore.keyring"])
                 self.d.pvesm("remove", "kubestore")
-                self.ceph("pool", "destroy", "kube")
+                self.ceph("pool", "remove", "kube")
         self.d.stop()
         self.d = self.start_daemon(env={"STORAGED_FAULTS": "ceph.pool.defined=kill"})
-        self.refused(self.ceph("pool", "create", "kube", "--add-storage", "kubestore", check=False))
+        self.refused(self.ceph("pool", "add", "kube", "--add-storage", "kubestore", check=False))
         self.d.wait_dead()
         self.d = self.start_daemon()
         self.d.settled("kubestore", "active")
-        self.refused(self.ceph("pool", "create", "kube", check=False), "already has a pool 'kube'")
+        self.refused(self.ceph("pool", "add", "kube", check=False), "already has a pool 'kube'")
         self.assertEqual(os.listdir(os.path.join(self.d.root, "etc/pve/priv/ceph")), ["kubestore.keyring"], "it was whole already")
         self.d.pvesm("remove", "kubestore")
-        self.ceph("pool", "destroy", "kube")
+        self.ceph("pool", "remove", "kube")
         self.d.stop()
         self.d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.pool-create.made=kill"})
-        self.refused(self.ceph("pool", "create", "kube", check=False))
+        self.refused(self.ceph("pool", "add", "kube", check=False))
         self.python("ctx = io('kube')\nfor n in range(2): rbd.RBD().create(ctx, f'vm-{n}-disk-0', 4 << 20)")
         self.d.stop()
         self.d = self.start_daemon()
         wait_until(lambda: (self.count_objects("kube") or 0) > 2, "its objects are counted")  # None: the pool is not in the figures yet
-        self.refused(self.ceph("pool", "create", "kube", check=False), "now contains data")
+        self.refused(self.ceph("pool", "add", "kube", check=False), "now contains data")
         self.assertIn("kube", self.pools())
 
     def test_with_a_storage_and_a_user_of_its_own(self):
-        self.ceph("pool", "create", "kube", "--add-storage", "kubestore", "--content", "images")
+        self.ceph("pool", "add", "kube", "--add-storage", "kubestore", "--content", "images")
         vol = self.d.alloc("kubestore", 100, "", "8M")
         self.assertEqual(vol, "kubestore:vm-100-disk-0")
         user = self.mon("auth get", entity="client.kubestore")[0]
@@ -407,12 +407,12 @@ class Pools(Admin):
             self.assertNotIn(user["key"], f.read())
         for upid in [t["upid"] for t in self.d.get("/nodes/localhost/tasks", source="all")]:
             self.assertNotIn(user["key"], self.d.task_log(upid))
-        self.refused(self.ceph("pool", "destroy", "kube", check=False), "used by storage kubestore")
+        self.refused(self.ceph("pool", "remove", "kube", check=False), "used by storage kubestore")
         self.d.pvesm("remove", "kubestore")
-        self.refused(self.ceph("pool", "destroy", "kube", check=False), "1 image", "vm-100-disk-0")
+        self.refused(self.ceph("pool", "remove", "kube", check=False), "1 image", "vm-100-disk-0")
 
     def test_a_storage_that_is_refused_rolls_back_the_pool(self):
-        r = self.ceph("pool", "create", "kube", "--add-storage", "kubestore", "--content", "backup", check=False)
+        r = self.ceph("pool", "add", "kube", "--add-storage", "kubestore", "--content", "backup", check=False)
         self.refused(r, "backup")
         self.assertNotIn("kube", self.pools())
         self.assertNotIn("client.kubestore", [e["entity"] for e in self.mon("auth ls")["auth_dump"]])
@@ -420,12 +420,12 @@ class Pools(Admin):
         self.assertEqual(self.d.get("/storage", type="rbd"), [])
 
     def test_a_name_that_is_taken(self):
-        self.refused(self.ceph("pool", "create", "rbd", check=False), "already has a pool 'rbd'")
+        self.refused(self.ceph("pool", "add", "rbd", check=False), "already has a pool 'rbd'")
         self.assertEqual(self.applications("rbd"), ["rbd"])
 
     def test_bad_names(self):
         for name in ("-x", "a/b", ".hidden", "x" * 125):
-            self.refused(self.ceph("pool", "create", name, check=False), "pool")
+            self.refused(self.ceph("pool", "add", name, check=False), "pool")
         self.assertEqual(self.pools(), ["rbd"])
 
     def test_destroy_refuses_the_data_pool_of_images_elsewhere(self):
@@ -458,20 +458,20 @@ class Pools(Admin):
         self.ceph("pool", "remove", "spare")
 
     def test_destroy_keeps_a_user_that_others_need(self):
-        self.ceph("pool", "create", "kube", "--client", "only")
+        self.ceph("pool", "add", "kube", "--client", "only")
         self.new_key("both", mon="profile rbd", osd="profile rbd pool=kube, profile rbd pool=rbd")
         self.new_key("all", mon="profile rbd", osd="profile rbd")
         for user in "both", "all":
-            self.refused(self.ceph("pool", "destroy", "kube", "--client", user, check=False), f"client.{user} is not only for pool 'kube'")
-        self.ceph("pool", "destroy", "kube", "--client", "only")
+            self.refused(self.ceph("pool", "remove", "kube", "--client", user, check=False), f"client.{user} is not only for pool 'kube'")
+        self.ceph("pool", "remove", "kube", "--client", "only")
         self.assertNotIn("client.only", str(self.mon("auth ls")))
 
     def test_destroy_refuses_what_others_use(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
-        self.refused(self.ceph("pool", "destroy", "theirs", check=False), "application 'rgw'")
+        self.refused(self.ceph("pool", "remove", "theirs", check=False), "application 'rgw'")
         self.bare_pool("mystery", "obj")
-        self.refused(self.ceph("pool", "destroy", "mystery", check=False), "don't belong to images")
+        self.refused(self.ceph("pool", "remove", "mystery", check=False), "don't belong to images")
         self.assertEqual(sorted(self.pools()), ["mystery", "rbd", "theirs"])
 
 
@@ -576,23 +576,23 @@ class ErasureCoded(Admin):
     CEPH = {"osds": 3, "store": "bluestore"}
 
     def test_data_in_a_separate_pool(self):
-        self.ceph("pool", "create", "ec", "--erasure-coding", "k=2,m=1,failure-domain=osd", "--add-storage", "ecstore")
+        self.ceph("pool", "add", "ec", "--erasure-coding", "k=2,m=1,failure-domain=osd", "--add-storage", "ecstore")
         rows = {p["pool_name"]: p for p in json.loads(self.ceph("pool", "list", "--output-format", "json").out)}
         self.assertEqual((rows["ec"]["type"], rows["ec-data"]["type"]), ("replicated", "erasure"))
         self.assertEqual((self.applications("ec"), self.applications("ec-data")), (["rbd"], ["rbd"]))
         self.d.alloc("ecstore", 100, "", "8M")
         answer = self.python("i = rbd.Image(io('ec'), 'vm-100-disk-0'); i.write(b'x' * 65536, 0); print(i.data_pool_id())").stdout
         self.assertEqual(int(answer), rows["ec-data"]["pool"])
-        self.refused(self.ceph("pool", "destroy", "ec-data", check=False), "ecstore")
+        self.refused(self.ceph("pool", "remove", "ec-data", check=False), "ecstore")
         self.d.pvesm("remove", "ecstore")
-        self.refused(self.ceph("pool", "destroy", "ec-data", check=False), "data of images")
+        self.refused(self.ceph("pool", "remove", "ec-data", check=False), "data of images")
         self.python("rbd.RBD().remove(io('ec'), 'vm-100-disk-0')")
         self.ceph("pool", "remove", "ec-data")
         self.assertNotIn("ec-data", self.pools())
 
     def test_a_profile_that_is_refused_leaves_nothing(self):
-        self.refused(self.ceph("pool", "create", "ec", "--erasure-coding", "k=2,m=1,failure-domain=planet", check=False), "planet")
-        self.refused(self.ceph("pool", "create", "ec", "--erasure-coding", "k=two", check=False), "erasure-coding")
+        self.refused(self.ceph("pool", "add", "ec", "--erasure-coding", "k=2,m=1,failure-domain=planet", check=False), "planet")
+        self.refused(self.ceph("pool", "add", "ec", "--erasure-coding", "k=two", check=False), "erasure-coding")
         self.assertEqual(self.pools(), ["rbd"])
         self.assertNotIn("storaged_ec", self.mon("osd erasure-code-profile ls"))
 

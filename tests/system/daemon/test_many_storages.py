@@ -226,11 +226,11 @@ class Hanging(Many):
             self.assertEqual([c.result() for c in calls], [[]] * len(bad))
 
 
-class OldPlugin(Many):
-    """Built with the first headers of ABI 1."""
+class MinimalPlugin(Many):
+    """A plugin that declares no traits."""
 
     def start_old(self, n, *args):
-        old = os.path.join(BUILD, "tests/contract/old-plugin.so")
+        old = os.path.join(BUILD, "tests/contract/minimal-plugin.so")
         if not os.path.exists(old):
             self.skipTest(f"{old} is not built: make contract-binaries")
         os.makedirs(self.tmp + "/plugins")
@@ -239,7 +239,7 @@ class OldPlugin(Many):
         self.start("".join(f"old: {s}\n\n" for s in names(n)), args=("--plugin-dir", self.tmp + "/plugins", *args))
 
     def processes(self):
-        return {pid for pid, command in children_of(self.d.pid) if "/old-plugin.so " in command}
+        return {pid for pid, command in children_of(self.d.pid) if "/minimal-plugin.so " in command}
 
     def test_each_storage_keeps_its_own_process(self):
         self.start_old(20)

@@ -61,8 +61,8 @@ class Workers(DaemonTest):
     """Started by a root that has everything."""
 
     def plugins(self):
-        """A plugin directory of this test's own, with one of the first contract."""
-        old = os.path.join(BUILD, "tests/contract/old-plugin.so")
+        """A plugin directory of this test's own, with a plugin that declares nothing."""
+        old = os.path.join(BUILD, "tests/contract/minimal-plugin.so")
         if not os.path.exists(old):
             self.skipTest(f"{old} is not built: make contract-binaries")
         folder = os.path.join(self.tmp, "plugins")
@@ -97,7 +97,7 @@ class Workers(DaemonTest):
         self.d.add_dir("st")
         self.d.content("st")
         self.assertEqual(len(self.d.content("old")), 2)
-        seen, own = self.worker_with("old-plugin"), status_of(self.d.pid)
+        seen, own = self.worker_with("minimal-plugin"), status_of(self.d.pid)
         self.assertEqual((seen["CapEff"], seen["NoNewPrivs"]), (own["CapEff"], own["NoNewPrivs"]))
         self.assertNotEqual(self.worker_with("dir")["CapEff"], own["CapEff"])
 

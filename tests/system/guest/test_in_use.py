@@ -491,7 +491,7 @@ class OneNode(Refusals, DaemonTest):
         self.conf(f"scsi3: {self.volid}\n")
         self.d.request("DELETE", self.d.at("st", "/content/" + self.volid.replace("/", "%2F")) + "?reclaim=1&sync=1")
         self.assertNotIn(self.volid, self.d.pvesm("list", "st").out)
-        self.assertNotIn("still has volume", self.d.log())
+        self.assertNotIn("still has volume", self.d.log)
 
     def test_a_forced_free_warns_of_a_stopped_guest(self):
         self.conf(f"scsi3: {self.volid}\n")

@@ -19,7 +19,7 @@ from pathlib import Path
 from tests.lib.base.harness import REPO, main, needs_program, run
 from tests.lib.guests.qemuguest import counts
 from tests.lib.ha.hacase import process_state
-from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.ha.halibvirt import LibvirtCase, Published
 from tests.lib.storage.hangfs import HangFs
 
 
@@ -404,7 +404,7 @@ class Libvirt(LibvirtCase):
         self.add()
         self.n1.wait_unlocked()
         self.n1.d.stop()
-        definition = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        definition = Published(self.n2)
         definition.write_text(definition.read_text().replace("</uuid>", "</uuid><title>edited</title>"))
         self.cut_silent_n1()
         self.assertIn("first", self.wait_runs("web", self.n2, self.n3).virsh("snapshot-list", "web").out)
@@ -427,9 +427,9 @@ class Libvirt(LibvirtCase):
         self.add()
         self.n1.wait_unlocked()
         self.n1.d.stop()
-        definition = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        definition = Published(self.n2)
         definition.write_text(definition.read_text() + "\n")  # as from another version of libvirt, so the next node rewrites it
-        published = definition.stat().st_mtime
+        published = definition.record()["time"]
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         overlay = Path(self.disk).with_suffix(".nightly")
         self.n1.virsh("snapshot-create-as", "web", "later", "--disk-only", "--no-metadata")
@@ -471,7 +471,7 @@ class Libvirt(LibvirtCase):
     def test_a_failover_does_not_boot_an_overlay_after_an_unpublished_commit(self):
         self.add()
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
-        self.wait(lambda: ".nightly" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the snapshot is published")
+        self.wait(lambda: ".nightly" in Published(self.n2).read_text(), "the snapshot is published")
         self.n1.wait_unlocked()
         self.n1.d.stop()
         self.n1.virsh("blockcommit", "web", "vda", "--active", "--pivot")
@@ -538,7 +538,7 @@ class Libvirt(LibvirtCase):
         self.wait(have_heard, "n1 is heard")
 
     def wait_published(self, text):
-        self.wait(lambda: text in Path(self.n3.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the cluster's copy has " + text)
+        self.wait(lambda: text in Published(self.n3).read_text(), "the cluster's copy has " + text)
 
     def test_an_undefined_guest_is_defined_again_with_the_disks_that_it_runs_on(self):
         self.add_and_silence_n1()
@@ -818,7 +818,7 @@ class Libvirt(LibvirtCase):
         self.assertEqual(self.n1.virsh("list", "--all", "--autostart", "--name").out.split(), [])
 
         self.n1.virsh("desc", "web", "--config", "edited")
-        self.wait(lambda: "edited" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the edit is copied")
+        self.wait(lambda: "edited" in Published(self.n2).read_text(), "the edit is copied")
         self.add_storage("other")
         self.n1.d.pvesm("move", self.volid, "other", "--delete", timeout=300)
         self.volid, = [r["volid"] for r in self.n1.d.get(self.n1.d.at("other", "/content"))]
@@ -1004,7 +1004,7 @@ class Libvirt(LibvirtCase):
 
     def test_an_edit_of_the_resources_never_costs_a_definition(self):
         self.add()
-        pid, definition = self.n1.pid_of("web"), Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        pid, definition = self.n1.pid_of("web"), Published(self.n2)
         for text in ("vm: wbe\n", ""):
             self.write_ha("resources.cfg", text)
             self.wait(lambda: not self.record("web").get("guarded"), "web is left alone")
@@ -1108,7 +1108,7 @@ class Libvirt(LibvirtCase):
         self.n2.libvirtd.start()
         self.wait(lambda: self.n2.has("web"), "n2 has defined it")
         self.n2.virsh("desc", "web", "--config", "edited")
-        self.wait(lambda: "edited" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the edit is copied")
+        self.wait(lambda: "edited" in Published(self.n2).read_text(), "the edit is copied")
         self.ha("crm-command", "disarm-ha", "ignore")
         self.wait(lambda: self.record("web").get("released"), "it is released")
         self.n1.libvirtd.start()
@@ -1144,7 +1144,7 @@ class Libvirt(LibvirtCase):
             self.define(new, "web", disk)
             self.write_ha("resources.cfg", "vm: web\n")
             self.wait_runs("web", new)
-            self.assertIn(disk, Path(new.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
+            self.assertIn(disk, Published(new).read_text())
 
     def wait_released(self):
         self.wait(lambda: self.record("web").get("released"), "web is left alone")
@@ -1213,7 +1213,7 @@ class Libvirt(LibvirtCase):
         self.release_by("set", "vm:web", "--state", "ignored")
         copy = self.copy_by_hand()
         self.lose_n1_after_publishing(copy).unlink()  # as if the cluster had had no room for it
-        self.assertNotIn(copy, Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
+        self.assertNotIn(copy, Published(self.n2).read_text())
         self.ha("set", "vm:web", "--state", "started")
         self.confirm_n1_off()
         self.wait_held_back(f"{copy} may have its last writes")
@@ -1297,7 +1297,7 @@ class Libvirt(LibvirtCase):
             self.n1.d.stop()
             self.n1.start()
             self.n1.virsh("desc", "web", "--config", "edited")
-            self.wait(lambda: "edited" in Path(self.n1.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the agent has looked")
+            self.wait(lambda: "edited" in Published(self.n1).read_text(), "the agent has looked")
             self.assertIn("state stopped", self.ha("config").out)
             self.n1.virsh("resume", "web")
             self.wait_followed()

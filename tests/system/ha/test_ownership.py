@@ -10,7 +10,7 @@ import zlib
 from pathlib import Path
 
 from tests.lib.base.harness import is_stopped, main, wait_until
-from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.ha.halibvirt import LibvirtCase, Published
 
 
 class FormerOwner(LibvirtCase):
@@ -20,7 +20,7 @@ class FormerOwner(LibvirtCase):
         self.wait(lambda: self.record("web").get("guarded") and self.domain_record(), "HA has adopted the guest")
 
     def definition(self):
-        return Path(self.n3.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text()
+        return Published(self.n3).read_text()
 
     def domain_record(self):
         path = Path(self.n3.pve, f"priv/storaged/domains/{self.uuid}.json")
@@ -56,10 +56,10 @@ class FormerOwner(LibvirtCase):
         self.assertEqual(self.domain_record()["node"], owner.name)
 
     def test_an_edit_before_the_lock(self):
-        self.check_edit("ha.owner.before-lock")
+        self.check_edit("guest.record.before-lock")
 
     def test_an_edit_under_the_lock(self):
-        self.check_edit("ha.owner.locked")
+        self.check_edit("guest.record.locked")
 
     def test_uefi_variables(self):
         def variables(n):
@@ -75,7 +75,7 @@ class FormerOwner(LibvirtCase):
         variables(self.n1).write_bytes(b"first")
         self.add()
         self.wait(lambda: published() == [b"first"], "the variables are published")
-        owner = self.hang_at("ha.owner.before-lock", lambda: variables(self.n1).write_bytes(b"old"))
+        owner = self.hang_at("guest.record.before-lock", lambda: variables(self.n1).write_bytes(b"old"))
         variables(owner).write_bytes(b"new")
         self.wait(lambda: published() == [b"new"], "the new owner's variables are published")
         self.come_back()

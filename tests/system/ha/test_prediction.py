@@ -12,7 +12,7 @@ from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, 
 from tests.lib.cluster.cluster import Witness
 from tests.lib.guests.qemuguest import counts, write_conf
 from tests.lib.ha.hacase import HaCase
-from tests.lib.ha.halibvirt import LibvirtCase
+from tests.lib.ha.halibvirt import LibvirtCase, Published
 from tests.lib.proxmox import pveha
 
 DEBIAN_13 = os.environ.get("DEBIAN13", os.environ.get("STORAGED_LAB_CACHE", "/var/cache/storaged-lab") + "/debian-13")
@@ -45,7 +45,7 @@ class Prediction(Case):
     def test_a_definition_that_libvirt_rejects_is_named(self):
         self.add()
         self.n1.d.stop()  # or it would publish the real definition again
-        copy = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        copy = Published(self.n2)
         copy.write_text(copy.read_text().replace("</devices>", "<watchdog model='future'/></devices>"))
         self.wait(lambda: re.search("rejects the definition.*future", self.n2.d.pvesm("ha", "plan", "--fail", "n1").out), "the plan names it")
         self.assertEqual([n.virsh("list", "--all", "--name").out.split() for n in (self.n2, self.n3)], [[], []])
@@ -56,7 +56,7 @@ class Prediction(Case):
             n.virsh("pool-define-as", "vms", "logical", "--source-name", "foreign", "--target", "/dev/foreign")
             n.virsh("pool-autostart", "vms")
         self.n1.d.stop()  # or it would publish the real definition again
-        copy = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        copy = Published(self.n2)
         disk = "<disk type='volume'><source pool='vms' volume='data'/><target dev='vdb'/></disk>"
         copy.write_text(copy.read_text().replace("</devices>", disk + "</devices>"))
         self.wait(lambda: "no active pool 'vms'" in self.n2.d.pvesm("ha", "plan", "--fail", "n1").out, "the plan names it")

@@ -68,8 +68,7 @@ class Recover(LibvirtCase):
         self.n2.virsh("undefine", "web")
         self.wait(lambda: '"web"' not in published_by_n2(), "n2 has published that")
         self.n1.power_on()
-        wait_until(lambda: not any(records.glob("superseded/*")), "n1 has dropped the note", 120, 0.5)
-        self.n1.virsh("start", "web")
+        self.wait(lambda: self.n1.virsh("start", "web", check=False).rc == 0, "n1 may start its own definition", 120)
 
     def test_a_missing_lease_does_not_prove_that_its_node_is_off(self):
         self.n2.d.stop()

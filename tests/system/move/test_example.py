@@ -73,12 +73,12 @@ class Example(Moving, DaemonTest):
 
 class WithoutTraits(DaemonTest):
     def add_storage(self, old="", new="", **properties):
-        """Of a plugin of the first contract, in whose source `old` is replaced."""
+        """Of a plugin that declares no traits, in whose source `old` is replaced."""
         plugins = shutil.copytree(f"{BUILD}/plugins", f"{self.tmp}/plugins")
-        source = pathlib.Path(REPO, "tests/abi/old-plugin.c").read_text()
+        source = pathlib.Path(REPO, "tests/abi/minimal-plugin.c").read_text()
         self.assertIn(old, source)
         pathlib.Path(self.tmp, "old.c").write_text(source.replace(old, new))
-        run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", f"-I{REPO}/tests/abi/v1", "-o", f"{plugins}/old.so", f"{self.tmp}/old.c")
+        run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", f"-I{REPO}/storaged/include", "-o", f"{plugins}/old.so", f"{self.tmp}/old.c")
         self.d.stop()
         self.start_daemon(args=["--plugin-dir", plugins])
         self.d.post("/storage", type="old", storage="old", **properties)

@@ -44,7 +44,7 @@ def codes_in_page():
     found = {code: None for code in re.findall(r"`([A-Z][A-Z_]+)`", well)}
     for line in re.findall(r"^\| (`.*) \|$", tables, re.M):
         first, *cells = re.split(r" (?<!\\)\| ", line)
-        found.update({code: cells for code in re.findall(r"`([A-Z_]+)`", first)})
+        found.update({code: cells for code in re.findall(r"`([A-Z0-9_]+)`", first)})
     return found
 
 

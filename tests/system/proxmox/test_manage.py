@@ -495,7 +495,7 @@ class Groups(Pve):
             self.assertEqual((refusal.rc, forced.rc, self.prerm(package, "upgrade").rc), (1, 0, 0))
             self.assertRegex(refusal.err, r"(?s)\n101 +plain:vm-101-disk-0.qcow2.*storagectl inflate")
             self.assertNotIn("vm-100", refusal.err)
-            self.assertIn("can no longer start", forced.err)
+            self.assertIn("they can't start", forced.err)
 
         self.d.pvesm("set", "plain", "--disable", 1, "--force")
         self.assertRegex(self.prerm("storaged-lvm", "remove").err, r"\n100 +plain:vm-100-disk-0.qcow2 .*disabled")

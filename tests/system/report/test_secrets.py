@@ -58,8 +58,8 @@ OMITTED_RECORDS = {
     "it may have copies of configuration files or keys": paths(
         "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
     "it has a guest's definition, or parts of it": paths(
-        "storaged/ha/guests/*.xml storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
-        "ha-definitions/* migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json "
+        "storaged/ha/guests/*.xml storaged/ha/links/*.json storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
+        "ha-definitions/* known-disks/*.json migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json "
         "unsaved-guest-runs/*.json"),
     "another file of the report shows its state": paths(
         "lock/* ceph/*.creating storaged/alarms.json storaged/array-results/*.json storaged/renewal storaged/ha/reports/*.json "

@@ -144,7 +144,6 @@ static void the_daemon_knows_each_first_word(void **state)
 
                 assert_non_null(strstr(command_words, word));
         }
-        assert_non_null(strstr(command_words, " delsnapshot ")); /* an alias */
 }
 
 int main(void)

@@ -250,7 +250,9 @@ static int play_setup(void **state)
         Core *c = &p->core;
 
         log_set_max_level(LOG_CRIT);
+#ifndef PLAY_WITHOUT_MODULES
         modules_register_all();
+#endif
         modules_register((const Module *const[]) { &play_module, NULL });
         api_serve_core();
         assert_non_null(scratch_make(p->root));
@@ -291,7 +293,10 @@ static int play_teardown(void **state)
         Core *c = &play->core;
 
         background_tasks_end(c);
+#ifndef PLAY_WITHOUT_MODULES
         inventory_end(c);
+        pauses_end(c);
+#endif
         json_object_put(c->first_seen);
         (void) task_store_free(c->tasks);
         (void) cluster_locks_free(c->locks);
@@ -299,7 +304,6 @@ static int play_teardown(void **state)
         (void) config_free(c->config);
         (void) schema_free(c->schema);
         (void) sd_event_unref(c->event);
-        pauses_end(c);
         paths_deinit(&c->paths);
         free(c->node);
         assert_int_equal(scratch_remove(play->root), 0);

@@ -1,3 +1,4 @@
+#define PLAY_WITHOUT_MODULES /* the search for running guests needs real helper processes */
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Tests copying volumes between storages, locally and to another node. The workers and the other node are faked. */
 #include <setjmp.h>

@@ -149,7 +149,7 @@ static void each_obstacle_has_its_code_and_a_remedy(void **state)
                 { "off", RAW, "unusable" },
                 { "isos", RAW, "content" },
                 { "files", "'row':{'format':'invalid'}", "format" },
-                { "files", RAW MARK("'state':'moved','to':'x:y'"), "moved" },
+                { "files", RAW MARK("'state':'moved','to':'x:y'"), "only-copy" },
                 { "files", RAW MARK("'state':'moved','to':'x:y','identity':7"), "changed" },
                 { "files", RAW MARK("'state':'switching'"), "moving" },
                 { "files", RAW MARK("'state':'of a later release'"), "moving" },
