@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A plugin with only the required functions, which declares no traits and no capabilities. Its two volumes never change.
+ * A plugin with only the required functions, which declares no traits and no capabilities. Its two volumes never
+ * change.
  */
 #include <errno.h>
 

@@ -83,7 +83,8 @@ static int list_domains(Job *j, enum ha_domains which, StrList *uuids, struct st
 
                 if (which == DOMAINS_WATCHED && store.records[i].is_released)
                         continue;
-                if (section->type != HA_TYPE_UNIT && (section->request == HA_REQUEST_IGNORED) == (which == DOMAINS_IGNORED))
+                if (section->type != HA_TYPE_UNIT &&
+                    (section->request == HA_REQUEST_IGNORED) == (which == DOMAINS_IGNORED))
                         r = job_ha_uuid_read(j, section->id, &uuid, err);
                 if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
                         r = error_oom(err);

@@ -197,10 +197,11 @@ int job_check_split_activation(Job *j, const char *storage, const char *volid, b
         TRY(list_missing_nodes(j, storage, &missing, err));
         rival = is_disk ? find_rival(c, storage, &missing) : NULL;
         if (rival)
-                return error_set(err, -EBUSY,
-                                 MSG(RIVAL_MAY_ACTIVATE_VOLUME,
-                                     "node '%s' may be running with a quorum of its own, and could activate volume '%s', "
-                                     "too: make sure that the missing nodes are off, then run `pvecm expected %u`"),
-                                 rival, volid, (unsigned) membership_count_votes(c->members, true));
+                return error_set(
+                        err, -EBUSY,
+                        MSG(RIVAL_MAY_ACTIVATE_VOLUME,
+                            "node '%s' may be running with a quorum of its own, and could activate volume '%s', "
+                            "too: make sure that the missing nodes are off, then run `pvecm expected %u`"),
+                        rival, volid, (unsigned) membership_count_votes(c->members, true));
         return check_their_guests(j, &missing, storage, volid, err);
 }

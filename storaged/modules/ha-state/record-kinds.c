@@ -76,6 +76,7 @@ const RecordKind ha_synced_record_kind = {
 };
 
 const RecordKind *const ha_state_record_kinds[] = {
-        &ha_guest_record_kind,  &ha_definition_record_kind, &ha_profile_record_kind, &ha_node_record_kind,
-        &ha_report_record_kind, &ha_mode_record_kind,       &ha_synced_record_kind, &ha_link_record_kind, NULL,
+        &ha_guest_record_kind,  &ha_definition_record_kind, &ha_profile_record_kind,
+        &ha_node_record_kind,   &ha_report_record_kind,     &ha_mode_record_kind,
+        &ha_synced_record_kind, &ha_link_record_kind,       NULL,
 };

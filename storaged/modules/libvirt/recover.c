@@ -250,7 +250,8 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         return job_volume(j, &call, NULL, err);
 }
 
-/* Takes the guest's record, defines it, and takes its volumes. libvirt comes before them, because it may reject the definition. */
+/* Takes the guest's record, defines it, and takes its volumes. libvirt comes before them, because it may reject the
+ * definition. */
 static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
         const char *started_xml = rec->options.only_defines ? NULL : rec->portable.domain.xml;

@@ -24,7 +24,9 @@ static void report_files_in(Problems *list, const char *directory)
                                     .remedy = MSG(SAVE_MISSED_COPY,
                                                   "don't start its guest on another node: move the file to a disk, "
                                                   "run `pvesm activate` for the volume, and repeat the copy"),
-                                    .alarm = { .name = "missed-copy", .detail = problem_text(list, "%s", path), .is_immediate = true } };
+                                    .alarm = { .name = "missed-copy",
+                                               .detail = problem_text(list, "%s", path),
+                                               .is_immediate = true } };
 
                 problem_add(list, &p,
                             MSG(FILE_IN_PLACE_OF_DEVICE, "%s is a file in memory, with a copy that has never reached "

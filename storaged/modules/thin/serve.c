@@ -172,7 +172,8 @@ bool thin_disk_is_for_guest(const ThinDisk *d)
 static bool is_loan(const ThinDisk *d)
 {
         const bool is_arriving = d->guest && d->guest->is_arriving;
-        const bool is_awaited = !is_arriving && thin_disk_is_for_guest(d) && thin_is_urgent(&d->fill, &d->storage->pace);
+        const bool is_awaited =
+                !is_arriving && thin_disk_is_for_guest(d) && thin_is_urgent(&d->fill, &d->storage->pace);
 
         return d->fill.cannot_wait && !is_awaited;
 }

@@ -72,12 +72,12 @@ typedef struct ThinShortage {
 typedef struct ThinDisk {
         uint64_t device;
         ThinStorage *storage;
-        ThinGuest *guest;  /* the guest that has the disk open; or NULL */
-        ThinWriter writer; /* only while there is no guest */
-        int inotify_watch; /* reports that the device is opened or closed; 0 if there is none */
-        bool was_closed;   /* a writer has closed the device since its last temporary extension began */
-        unsigned n_closes; /* how often a writer has closed it since it last had a guest */
-        bool is_short;     /* the group has refused the writer's last loan */
+        ThinGuest *guest;           /* the guest that has the disk open; or NULL */
+        ThinWriter writer;          /* only while there is no guest */
+        int inotify_watch;          /* reports that the device is opened or closed; 0 if there is none */
+        bool was_closed;            /* a writer has closed the device since its last temporary extension began */
+        unsigned n_closes;          /* how often a writer has closed it since it last had a guest */
+        bool is_short;              /* the group has refused the writer's last loan */
         uint64_t writer_until_usec; /* until then, the disk counts as having a writer, although that has closed it */
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* the disk's name in threshold events; "" if no threshold is set */

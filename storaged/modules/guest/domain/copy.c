@@ -100,7 +100,8 @@ int job_copy_judge(Job *j, const Copy *copy, json_object *record, struct storage
                 .is_publisher = str_eq(node, c->node),
                 .is_superseded = TRY(job_superseded_applies(j, copy->uuid, record, err)) > 0,
                 .is_released = released_ns > 0,
-                .is_defined_since_release = released_ns > 0 && domain_query(c, "etc", copy->name).mtime_ns > released_ns,
+                .is_defined_since_release =
+                        released_ns > 0 && domain_query(c, "etc", copy->name).mtime_ns > released_ns,
                 .is_record_idle = json_get_bool(record, "idle", false),
                 .has_same_disks = guest_record_has_same_disks(copy->xml, xml),
                 .is_running = copy->is_running,

@@ -314,7 +314,8 @@ static bool is_news(const GuardNote *note, const HaOwnership *owner, const HaLas
 }
 
 /* Returns 1 if the guest's last run had changes that were not published, although its node was not lost. */
-static int has_ended_unseen(Job *j, const HaOwnership *owner, const char *xml, const HaLastRun *last, struct storaged_error *err)
+static int has_ended_unseen(Job *j, const HaOwnership *owner, const char *xml, const HaLastRun *last,
+                            struct storaged_error *err)
 {
         AUTO(guard_note_deinit) GuardNote note = { 0 };
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -538,7 +539,8 @@ static int note_switch(Job *j, const DiskRef *disk, const DomainDisk *defined, c
         return r;
 }
 
-static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p, HaLastRun *last, struct storaged_error *err)
+static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p, HaLastRun *last,
+                            struct storaged_error *err)
 {
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
         AUTO(guard_note_deinit) GuardNote note = { 0 };
@@ -581,8 +583,8 @@ static int note_rest(Job *j, const HaOwnership *owner, const Portable *p, bool i
  * profile's data on the last run, such as a block job that was about to pivot, must stay for as long as the old copy
  * does.
  */
-static int write_copy(Job *j, HaOwnership *owner, const char *name, const Portable *p, bool is_changed, const HaProfile *profile,
-                      const HaLastRun *before, struct storaged_error *err)
+static int write_copy(Job *j, HaOwnership *owner, const char *name, const Portable *p, bool is_changed,
+                      const HaProfile *profile, const HaLastRun *before, struct storaged_error *err)
 {
         const HaDefinition *present = &owner->definition;
         const bool is_imported = present->is_separate && str_eq(present->xml, p->domain.xml);
