@@ -88,6 +88,7 @@ const RecordKind lease_record_kind = {
         .path = OURS "leases/*",
         ABOUT("0.1.0", "Which node has a volume of a shared storage active. Written under the volume's "
                        "lock."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         LEASE,
 };
@@ -104,6 +105,7 @@ const RecordKind ticket_record_kind = {
         .path = OURS "tickets/*",
         ABOUT("0.1.0", "Permits two nodes to have a volume active during a migration. Written under the "
                        "volume's lock."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_ANY_NAME,
         .remedy = MSG(MAKE_SURE_ONLY_ONE_NODE_USES, "make sure that only one node uses the volume, then remove it"),
@@ -115,6 +117,7 @@ const RecordKind shared_disk_record_kind = {
         .path = OURS "shared-disks/*.json",
         ABOUT("0.3.0", "Says that a volume may have several writers. Only the file's existence "
                        "counts."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
         .restore = RESTORE_WITH_STORAGE,
@@ -125,6 +128,7 @@ const RecordKind op_lock_record_kind = {
         .path = OURS "holds/*.json",
         ABOUT("0.4.0", "Keeps writers off a volume during a copy, export or merge. Removed when the task "
                        "ends."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .required = KEYS("volume", "node", "kind", "operation"),
@@ -134,6 +138,7 @@ const RecordKind storage_aliases_record_kind = {
         .path = OURS "twins.json",
         ABOUT("0.4.0", "Which shared storages have the same volumes. Written under the lock "
                        "`storaged-twins`, after a change of storage.cfg."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
 };
@@ -141,6 +146,7 @@ const RecordKind storage_aliases_record_kind = {
 const RecordKind managed_record_kind = {
         .path = OURS "managed/*",
         ABOUT("0.3.0", "Says that a storage is managed. Only the file's existence counts."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
         .restore = RESTORE_WITH_STORAGE,
@@ -150,6 +156,7 @@ const RecordKind running_record_kind = {
         .path = OURS "running/*.json",
         ABOUT("0.4.0", "The volumes that a node's running guests use without a lease. Written after a "
                        "boot, and when they change."),
+        .writer = WRITER_ITS_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,
@@ -171,6 +178,7 @@ const RecordKind volume_move_state_record_kind = {
         .path = OURS "marks/*.json",
         ABOUT("0.2.0", "Says that a shared volume is part of a move, or of an unfinished merge or rollback. Written "
                        "under the volume's lock."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         MARK,
         WORK("move", work_of_mark, 60),
@@ -191,6 +199,7 @@ const RecordKind local_volume_move_state_record_kind = {
 const RecordKind change_record_kind = {
         .path = OURS "changes/*",
         ABOUT("0.2.0", "Who changed a storage last. Written under the lock of storage.cfg."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_DISPOSABLE | RECORD_ANY_NAME,
         .restore = RESTORE_WITH_STORAGE,
@@ -199,6 +208,7 @@ const RecordKind change_record_kind = {
 const RecordKind vg_record_kind = {
         .path = OURS "vgs/*.json",
         ABOUT("0.3.0", "The UUID and LUNs of a shared storage's volume group. Written by the storage's worker."),
+        .writer = WRITER_ANY_NODE,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_OPAQUE,
         .restore = RESTORE_WITH_STORAGE,
@@ -217,6 +227,7 @@ const RecordKind group_use_record_kind = {
         ABOUT("0.6.0", "A node uses a volume group through a storage that is not shared, and which volumes it holds "
                        "there. Written before an activation or change, and after a deactivation."),
         .decision = "0124",
+        .writer = WRITER_ITS_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,
@@ -228,6 +239,7 @@ const RecordKind declared_local_record_kind = {
         ABOUT("0.6.0", "On Proxmox VE: the storage's line `shared 0` comes from the command `--shared 0`, and not from "
                        "a dialog. Only the file's existence counts."),
         .decision = "0124",
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
         .restore = RESTORE_WITH_STORAGE,
@@ -246,6 +258,7 @@ const RecordKind vg_writer_record_kind = {
         ABOUT("0.4.0", "The write lock of a shared volume group that has no lock manager, named "
                        "GROUP@NODE. The file is empty only if the node is known to be a physical "
                        "machine."),
+        .writer = WRITER_ITS_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
 };
@@ -266,6 +279,7 @@ const RecordKind local_vg_writer_record_kind = {
 const RecordKind fence_node_record_kind = {
         .path = OURS "fencing/node-*.json",
         ABOUT("0.2.0", "A node's addresses, NVMe host identifier and capabilities."),
+        .writer = WRITER_ITS_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
 };
@@ -273,6 +287,7 @@ const RecordKind fence_node_record_kind = {
 const RecordKind leaving_record_kind = {
         .path = OURS "leaving/*",
         ABOUT("0.2.0", "A node whose removal is unfinished."),
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("node-removal", work_of_leaving, 160),
@@ -282,6 +297,7 @@ const RecordKind leaving_record_kind = {
 const RecordKind removed_nodes_record_kind = {
         .path = OURS "removed-nodes",
         ABOUT("0.2.0", "The nodes that were removed. Written under the lock `storaged-renewal`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         .restore = RESTORE_MISSING,
@@ -291,6 +307,7 @@ const RecordKind removed_nodes_record_kind = {
 const RecordKind authority_record_kind = {
         .path = OURS "ca.*",
         ABOUT("0.1.0", "The certificate authority. Written under the lock `storaged-certificates`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(RENEWED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -298,6 +315,7 @@ const RecordKind authority_record_kind = {
 const RecordKind node_cert_record_kind = {
         .path = OURS "nodes/*",
         ABOUT("0.1.0", "A node's certificate. Written under the lock `storaged-certificates`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -321,6 +339,7 @@ const RecordKind https_record_kind = {
 const RecordKind https_fingerprint_record_kind = {
         .path = OURS "https-*.sha256",
         ABOUT("0.2.0", "The fingerprint of a node's certificate for HTTPS."),
+        .writer = WRITER_ITS_NODE,
         FATE(RENEWED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -329,6 +348,7 @@ const RecordKind ticket_keys_record_kind = {
         .path = OURS "ticket.keys",
         ABOUT("0.2.0", "The keys that sign login tickets, as lines `v1 CREATED SECRET`. Renewed daily, "
                        "under the lock `storaged-ticket-keys`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(RENEWED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -338,6 +358,7 @@ const RecordKind sessions_record_kind = {
         ABOUT("0.3.0", "Since when each user's tickets are valid, as lines `v1 USER SINCE OPEN PASSWORD "
                        "NEXT`. Written at a user's first login and when the user changes, under the lock "
                        "`storaged-sessions`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -347,6 +368,7 @@ const RecordKind logouts_record_kind = {
         ABOUT("0.7.0", "The issue times of the tickets that each user has logged out. Written at a logout, under the "
                        "lock `storaged-logouts`, and expired tickets are dropped then."),
         .decision = "0225",
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -379,6 +401,7 @@ const RecordKind task_results_record_kind = {
 const RecordKind lock_record_kind = {
         .path = "priv/lock/*",
         ABOUT("0.1.0", "A cluster lock: a directory, whose time is renewed every 30 s."),
+        .writer = WRITER_ANY_NODE,
         FATE(RENEWED, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
 };

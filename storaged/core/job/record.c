@@ -5,6 +5,7 @@
  */
 #include "core/job/record.h"
 
+#include <ctype.h>
 #include <assert.h>
 #include <ctype.h>
 #include <fnmatch.h>
@@ -280,12 +281,20 @@ int record_store_file(const RecordKind *kind, const char *path, json_object *rec
         return write_file(path, text, fence);
 }
 
+static int refuse_writer(const RecordKind *kind, const char *name, struct storaged_error *err)
+{
+        return error_set(err, -EPERM, "record %s (%s) may only be written by %s: report this as a bug", name ?: "",
+                         kind->path, kind->writer == WRITER_ITS_NODE ? "its node" : "the holder of its lock");
+}
+
 int record_store_text(const Paths *p, const RecordKind *kind, const char *name, const char *text, const Fence *fence,
                       struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         int r = record_path(p, kind, name, &path);
 
+        if (kind->writer == WRITER_LOCK_HOLDER && fence == FENCE_NONE)
+                return refuse_writer(kind, name, err);
         if (r >= 0)
                 r = write_file(path, text, fence);
         return report(r, "write", path, name, err);
@@ -504,11 +513,32 @@ static bool is_transient(const RecordKind *k, int r)
                (r == -EACCES || r == -EROFS || r == -EAGAIN || (r == -ETIMEDOUT && k->patience_s > 0));
 }
 
+/* Whether the record's name is that of the node, alone or with other parts, as in GROUP@NODE. */
+static bool is_named_after(const char *name, const char *node)
+{
+        for (const char *at = strstr(name, node); at; at = strstr(at + 1, node)) {
+                const bool begins_part = at == name || !isalnum((unsigned char) at[-1]);
+
+                if (begins_part && !isalnum((unsigned char) at[strlen(node)]))
+                        return true;
+        }
+        return false;
+}
+
+bool record_may_write(const RecordKind *kind, const char *name, const char *node, bool has_lock)
+{
+        if (kind->writer == WRITER_ITS_NODE)
+                return is_named_after(name ?: "", node);
+        return kind->writer != WRITER_LOCK_HOLDER || has_lock;
+}
+
 static int change(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                   struct storaged_error *err)
 {
         uint64_t end = now_usec() + (kind->patience_s ?: PATIENCE_S) * USEC_PER_SEC;
 
+        if (text && !record_may_write(kind, name, job_get_core(j)->node, lock))
+                return refuse_writer(kind, name, err);
         for (;;) {
                 RecordAccess a = { .kind = kind, .name = name, .text = text };
                 int r = cluster_lock_prove(lock, &a.fence, err);

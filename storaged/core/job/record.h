@@ -71,6 +71,18 @@ enum record_join {
         JOIN_DROPPED, /* the node deletes the records and their directory */
 };
 
+/*
+ * Who may write a record of the cluster directory. Each such kind must choose a value, and a write by anyone else fails
+ * with -EPERM. Removing a record is not restricted, because the other nodes clean up after one that is lost.
+ */
+enum record_writer {
+        WRITER_ITS_NODE = 1, /* the node that the record's name names, so that the writer never changes */
+        /* The holder of a lock. The cluster file system refuses the write of a node that has lost that lock. */
+        WRITER_LOCK_HOLDER,
+        /* Any node. Only for a record whose late write does no harm, or that is verified wherever it is used. */
+        WRITER_ANY_NODE,
+};
+
 /* Who settles the unfinished work of a record when the node that does the work is lost. */
 enum settled_by {
         SETTLED_BY_OTHERS = 1, /* the other nodes, with a Settler (core/volume/settle.h) */
@@ -98,6 +110,7 @@ typedef struct RecordKind {
         /* for kinds added after 0.4.0: the number of the page in docs/decisions that explains why */
         const char *decision;
         unsigned flags;
+        enum record_writer writer; /* only with RECORD_IN_CLUSTER */
         enum record_leave leave;
         enum record_join join;
         enum record_restore restore;
@@ -184,6 +197,8 @@ int record_store_file(const RecordKind *kind, const char *path, json_object *rec
 
 /* --- helpers for record names, paths and parsing, which do no I/O */
 
+/* Whether enum record_writer lets `node` write the record. */
+bool record_may_write(const RecordKind *kind, const char *name, const char *node, bool has_lock);
 /* Builds a record's path, which the caller frees. Returns -EINVAL if no record can have the name. */
 int record_path(const Paths *p, const RecordKind *kind, const char *name, char **ret);
 /* The directory that the kind's records are in. The caller frees *ret. */

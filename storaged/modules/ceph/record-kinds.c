@@ -14,6 +14,7 @@ static int work_of_new_pool(json_object *record, Work w, WorkList *list)
 const RecordKind new_pool_record_kind = {
         .path = "priv/ceph/*.creating",
         ABOUT("0.1.0", "A pool that is being created. The worker writes it before the first change."),
+        .writer = WRITER_ANY_NODE,
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("pool-creation", work_of_new_pool, 110),
@@ -25,6 +26,7 @@ const RecordKind blocklist_record_kind = {
         ABOUT("0.5.0", "An entry that storaged has put on Ceph's blocklist. The worker writes it before "
                        "it adds the entry."),
         .decision = "0083",
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
 };

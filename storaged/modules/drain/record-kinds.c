@@ -31,6 +31,7 @@ static int work_of_drain(json_object *record, Work w, WorkList *list)
 const RecordKind drain_record_kind = {
         .path = OURS "drains/*.json",
         ABOUT("0.2.0", "The state of a drain. Written under the lock `storaged-drains`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
         .version = 1,

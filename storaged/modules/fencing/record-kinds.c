@@ -40,6 +40,7 @@ static int work_of_fences(json_object *record, Work w, WorkList *list)
 const RecordKind fenced_record_kind = {
         .path = OURS "fencing/state.json",
         ABOUT("0.2.0", "The fenced nodes. Written under the lock `storaged-fence`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
         .version = 1,
@@ -54,6 +55,7 @@ const RecordKind fenced_record_kind = {
 const RecordKind host_ids_record_kind = {
         .path = OURS "host-ids",
         ABOUT("0.1.0", "The nodes' host IDs for sanlock. Written under the lock `storaged-vgs`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE,
         .restore = RESTORE_MISSING,
@@ -92,6 +94,7 @@ const RecordKind fence_devices_record_kind = {
         .path = OURS "fence-devices.cfg",
         ABOUT("0.3.0", "The fence devices, with their passwords. Written under the lock "
                        "`storaged-fence-devices`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         /* Restore this file only on request, because an old device address may belong to another machine by now. */

@@ -9,6 +9,7 @@ const RecordKind domain_record_kind = {
         ABOUT("0.4.0", "A guest's definition, snapshots, checkpoints, UEFI variables, TPM state and autostart, with "
                        "its owner and epoch. The owner writes them under the lock `storaged-guest-UUID`, a second "
                        "after a new definition, and else within a minute."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,

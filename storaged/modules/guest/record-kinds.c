@@ -15,6 +15,7 @@ const RecordKind stopped_node_record_kind = {
         ABOUT("0.5.0", "The node's storaged has stopped cleanly, so a lone node may change shared "
                        "volume groups, move disks, and activate unused volumes."),
         .decision = "0090",
+        .writer = WRITER_ITS_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -23,6 +24,7 @@ const RecordKind double_use_record_kind = {
         .path = OURS "double-use/*.json",
         ABOUT("0.5.0", "The disks that two guests of Proxmox VE had when a node was upgraded."),
         .decision = "0082",
+        .writer = WRITER_ANY_NODE,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,
@@ -118,6 +120,7 @@ const RecordKind definitions_record_kind = {
         .path = OURS "definitions/*.json",
         ABOUT("0.3.0", "The volumes of a node's guests. That node writes them a second after a "
                        "definition has changed. A list above 1 MiB continues in NODE@1.json and so on."),
+        .writer = WRITER_ITS_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .version = 1,
@@ -127,6 +130,7 @@ const RecordKind superseded_record_kind = {
         .path = OURS "superseded/*.json",
         ABOUT("0.4.0", "Says that `guest recover` has replaced a node's definition of a guest. That "
                        "node removes the definition and the record. Written only while a member runs 0.6.0."),
+        .writer = WRITER_ANY_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_DISPOSABLE,
         .required = KEYS("node", "name", "uuid", "to"),
@@ -156,6 +160,7 @@ const RecordKind node_loss_record_kind = {
 const RecordKind policy_record_kind = {
         .path = OURS "resume.json",
         ABOUT("0.2.0", "How paused guests are resumed. Written under the lock `storaged-resume`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE,
         .restore = RESTORE_ALWAYS,

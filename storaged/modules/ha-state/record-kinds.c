@@ -9,6 +9,7 @@
 const RecordKind ha_guest_record_kind = {
         .path = OURS "ha/guests/*.json",
         ABOUT("0.3.0", "A resource's owner and state. Written under the lock `storaged-ha`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE,
         .version = 1,
@@ -19,6 +20,7 @@ const RecordKind ha_definition_record_kind = {
         .path = OURS "ha/guests/*.xml",
         ABOUT("0.3.0", "A separate copy of a guest's definition. The guest's owner writes it under the lock "
                        "`storaged-ha`, but only while a member runs 0.6.0."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -27,6 +29,7 @@ const RecordKind ha_link_record_kind = {
         .path = OURS "ha/links/*.json",
         ABOUT("0.7.0", "The UUID and name of a resource's libvirt guest. Written under the lock `storaged-ha`."),
         .decision = "0230",
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
         .required = KEYS("uuid", "name"),
@@ -36,6 +39,7 @@ const RecordKind ha_profile_record_kind = {
         .path = OURS "ha/profiles/*.json",
         ABOUT("0.3.0", "The storages and memory that a guest needs. The guest's owner writes them under "
                        "the lock `storaged-ha`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         HA_NOTE,
 };
@@ -43,6 +47,7 @@ const RecordKind ha_profile_record_kind = {
 const RecordKind ha_node_record_kind = {
         .path = OURS "ha/nodes/*.json",
         ABOUT("0.3.0", "A node's state. Written under the lock `storaged-ha`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE,
         .version = 1,
@@ -52,6 +57,7 @@ const RecordKind ha_node_record_kind = {
 const RecordKind ha_report_record_kind = {
         .path = OURS "ha/reports/*.json",
         ABOUT("0.3.0", "What a node reports about its resources."),
+        .writer = WRITER_ITS_NODE,
         FATE(DROPPED, REPLACED),
         HA_NOTE,
 };
@@ -59,6 +65,7 @@ const RecordKind ha_report_record_kind = {
 const RecordKind ha_mode_record_kind = {
         .path = OURS "ha/mode.json",
         ABOUT("0.3.0", "Whether HA is armed. Written under the lock `storaged-ha`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE,
         .version = 1,

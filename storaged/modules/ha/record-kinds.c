@@ -9,6 +9,7 @@
 const RecordKind ha_heartbeat_record_kind = {
         .path = OURS "ha/beats/*.json",
         ABOUT("0.3.0", "A node's heartbeat. Stored only until all nodes get heartbeats from clusterfs."),
+        .writer = WRITER_ITS_NODE,
         FATE(DROPPED, REPLACED),
         HA_NOTE,
 };

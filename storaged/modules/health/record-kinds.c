@@ -6,6 +6,7 @@
 const RecordKind notifications_record_kind = {
         .path = OURS "notifications.cfg",
         ABOUT("0.2.0", "The notification targets. Written under the lock `storaged-notifications`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,
         .restore = RESTORE_ALWAYS,
@@ -15,6 +16,7 @@ const RecordKind notifications_record_kind = {
 const RecordKind alarms_record_kind = {
         .path = OURS "alarms.json",
         ABOUT("0.2.0", "The cluster's alarms. Written under the lock `storaged-alarms`."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_DISPOSABLE | RECORD_HAS_MESSAGES,
 };

@@ -35,6 +35,7 @@ const RecordKind lun_test_record_kind = {
         .path = OURS "lun-tests/*.json",
         ABOUT("0.6.0", "The journal of a LUN's test. Written before each step, and removed after the clean-up."),
         .decision = "0157",
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .name_key = "wwid",
         .is_valid = is_journal,
@@ -49,6 +50,7 @@ const RecordKind lun_test_result_record_kind = {
         ABOUT("0.6.0", "The result of a LUN's last test, and earlier ones that it has not replaced. They apply to the "
                        "LUN's array."),
         .decision = "0157",
+        .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .restore = RESTORE_MISSING,
         .name_key = "wwid",

@@ -35,6 +35,7 @@ const RecordKind join_token_record_kind = {
         .path = OURS "join-tokens/*",
         ABOUT("0.2.0", "A token for joining, named by its hash. Spent under the lock "
                        "`file-corosync_conf`."),
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
 };
@@ -42,6 +43,7 @@ const RecordKind join_token_record_kind = {
 const RecordKind renewal_record_kind = {
         .path = OURS "renewal",
         ABOUT("0.2.0", "The step of an unfinished renewal of the cluster's keys."),
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,
         WORK("renewal", work_of_renewal, 170),
@@ -59,6 +61,7 @@ const RecordKind ring_key_record_kind = {
 const RecordKind cluster_id_record_kind = {
         .path = OURS "cluster.id",
         ABOUT("0.2.0", "The cluster's identity, in the format `v1`. Written by clusterfs."),
+        .writer = WRITER_ANY_NODE,
         FATE(RENEWED, REPLACED),
         .flags = RECORD_OPAQUE,
 };

@@ -34,6 +34,7 @@ const RecordKind old_shared_file_record_kind = {
         .path = OURS "old-files/*.json",
         ABOUT("0.4.0", "A file on a shared storage that a guest has left for a volume. Void once "
                        "that file changes."),
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_DISPOSABLE,
 };

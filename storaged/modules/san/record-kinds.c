@@ -30,6 +30,7 @@ static int work_of_lun_removal(json_object *record, Work w, WorkList *list)
 const RecordKind setup_record_kind = {
         .path = OURS "setups/*.json",
         ABOUT("0.2.0", "The journal of a LUN's setup. Written before each step."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
         .name_key = "storage",
@@ -44,6 +45,7 @@ const RecordKind setup_record_kind = {
 const RecordKind lun_removal_record_kind = {
         .path = OURS "luns/*",
         ABOUT("0.1.0", "The journal of a LUN's removal. Written before each step."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
         .name_key = "wwid",
@@ -59,6 +61,7 @@ const RecordKind stray_devices_record_kind = {
         ABOUT("0.6.0", "The volumes whose data a node has written to extents that are not theirs, named GROUP@NODE. No "
                        "node allocates in that group meanwhile."),
         .decision = "0123",
+        .writer = WRITER_ITS_NODE,
         FATE(DROPPED, REPLACED),
 };
 
@@ -105,6 +108,7 @@ const RecordKind activation_skip_record_kind = {
         ABOUT("0.5.0", "The storage's new disks get LVM's activation-skip flag. Lists the volumes "
                        "that hosts use."),
         .decision = "0091",
+        .writer = WRITER_ANY_NODE,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
         .restore = RESTORE_WITH_STORAGE,

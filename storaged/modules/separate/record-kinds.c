@@ -36,6 +36,7 @@ static int work_of_separation(json_object *record, Work w, WorkList *list)
 const RecordKind separation_record_kind = {
         .path = OURS "separate/*.json",
         ABOUT("0.2.0", "The journal of a separation. Written before each step."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
         /* Separating a node changes the cluster's votes, which briefly blocks writes, so wait this long. */
@@ -59,6 +60,7 @@ const RecordKind separation_copy_record_kind = {
 const RecordKind isolation_record_kind = {
         .path = OURS "isolate/*",
         ABOUT("0.2.0", "What undoes a step of a node's isolation. Written before that step."),
+        .writer = WRITER_LOCK_HOLDER,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_NESTED,
 };

@@ -28,6 +28,7 @@ const RecordKind inflation_record_kind = {
         .path = OURS "inflations/*.json",
         ABOUT("0.6.0", "A thin disk that is being inflated. Written before the first step, and when a step fails."),
         .decision = "0150",
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
         .version = 1,

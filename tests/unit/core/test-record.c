@@ -49,7 +49,7 @@ static int tear_down(void **state)
 
 static void put(const RecordKind *kind, const char *name, const char *text)
 {
-        assert_int_equal(record_store_text(&paths, kind, name, text, FENCE_NONE, &err), 0);
+        assert_int_equal(record_store_text(&paths, kind, name, text, &(Fence) { 0 }, &err), 0);
 }
 
 static void a_record_is_stored_with_its_version_and_removed(void **state)
@@ -58,7 +58,7 @@ static void a_record_is_stored_with_its_version_and_removed(void **state)
         AUTO(freep) char *text = NULL;
 
         (void) state;
-        assert_int_equal(record_store(&paths, &drain_record_kind, "a", o, FENCE_NONE, &err), 0);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "a", o, &(Fence) { 0 }, &err), 0);
         assert_int_equal(record_load_text(&paths, &drain_record_kind, "a", &text, &err), 0);
         assert_string_equal(text, DRAIN ",\"version\":1}\n");
         assert_int_equal(record_load(&paths, &drain_record_kind, "a", &again, &err), 0);
@@ -75,8 +75,8 @@ static void a_record_that_could_not_be_read_again_is_not_stored(void **state)
 
         (void) state;
         assert_int_equal(unsetenv("STORAGED_ABORT_ON_BUG"), 0);
-        assert_int_equal(record_store(&paths, &drain_record_kind, "a", partial, FENCE_NONE, NULL), -ENOTRECOVERABLE);
-        assert_int_equal(record_store(&paths, &drain_record_kind, "b", whole, FENCE_NONE, NULL), -ENOTRECOVERABLE);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "a", partial, &(Fence) { 0 }, NULL), -ENOTRECOVERABLE);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "b", whole, &(Fence) { 0 }, NULL), -ENOTRECOVERABLE);
         assert_int_equal(record_exists(&paths, &drain_record_kind, "a"), 0);
         assert_int_equal(record_exists(&paths, &drain_record_kind, "b"), 0);
 }
@@ -108,7 +108,7 @@ static void a_cut_character_leaves_it_readable(void **state)
         put(&drain_record_kind, "a", DRAIN ",\"version\":1,\"error\":\"x\xe4\xb8\"}");
         assert_int_equal(record_load(&paths, &drain_record_kind, "a", &old, &err), 0);
         assert_int_equal(json_add(written, "order", json_object_new_string("x\xe4")), 0);
-        assert_int_equal(record_store(&paths, &policy_record_kind, NULL, written, FENCE_NONE, &err), 0);
+        assert_int_equal(record_store(&paths, &policy_record_kind, NULL, written, &(Fence) { 0 }, &err), 0);
         assert_int_equal(record_load(&paths, &policy_record_kind, NULL, &again, &err), 0);
         assert_string_equal(json_get_string(again, "order"), "x\xef\xbf\xbd");
 }
@@ -123,7 +123,7 @@ static void the_limit_holds_on_both_sides(void **state)
         (void) memcpy(large, "{}", 2);
         put(&policy_record_kind, NULL, large);
         large[RECORD_SIZE_MAX] = ' ';
-        assert_int_equal(record_store_text(&paths, &policy_record_kind, NULL, large, FENCE_NONE, &err), -EFBIG);
+        assert_int_equal(record_store_text(&paths, &policy_record_kind, NULL, large, &(Fence) { 0 }, &err), -EFBIG);
         assert_int_equal(record_load(&paths, &policy_record_kind, NULL, &o, &err), 0);
         assert_int_equal(record_path(&paths, &policy_record_kind, NULL, &path), 0);
         assert_int_equal(fs_write_atomic(path, large, RECORD_SIZE_MAX + 1, 0600), 0);
@@ -136,7 +136,7 @@ static void a_name_stays_in_its_directory(void **state)
 
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
-                assert_int_equal(record_store_text(&paths, &lease_record_kind, names[i], "", FENCE_NONE, &err),
+                assert_int_equal(record_store_text(&paths, &lease_record_kind, names[i], "", &(Fence) { 0 }, &err),
                                  -EINVAL);
                 assert_int_equal(record_remove(&paths, &drain_record_kind, names[i], FENCE_NONE, &err), -EINVAL);
         }
@@ -160,6 +160,17 @@ static bool is_dropped(const RecordKind *k)
         return k->leave == LEAVE_DROPPED || k->leave == LEAVE_WITH_NODE;
 }
 
+static void only_the_declared_writer_may_write(void **state)
+{
+        (void) state;
+        assert_true(record_may_write(&stray_devices_record_kind, "ibm@n1", "n1", false));
+        assert_false(record_may_write(&stray_devices_record_kind, "ibm@n12", "n1", true));
+        assert_true(record_may_write(&drain_record_kind, "a", "n1", true));
+        assert_false(record_may_write(&drain_record_kind, "n1", "n1", false));
+        assert_int_equal(record_store_text(&paths, &drain_record_kind, "a", "{}", FENCE_NONE, &err), -EPERM);
+        assert_int_equal(record_exists(&paths, &drain_record_kind, "a"), 0);
+}
+
 static void each_kind_is_told_from_all_others(void **state)
 {
         (void) state;
@@ -167,6 +178,7 @@ static void each_kind_is_told_from_all_others(void **state)
                 AUTO(freep) char *dir = NULL;
 
                 assert_non_null(kind->path);
+                assert_int_equal(kind->writer != 0, kind->place == RECORD_IN_CLUSTER);
                 assert_int_equal(record_find_kind(kind->place, kind->path), kind);
                 assert_true(!kind->work == !kind->describe);
                 assert_true(kind->restore == RESTORE_NEVER || (!kind->work && kind->place == RECORD_IN_CLUSTER));
