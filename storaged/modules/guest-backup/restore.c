@@ -18,7 +18,7 @@
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/verify.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest-domain/ceph-login.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/move/file.h"

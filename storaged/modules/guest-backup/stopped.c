@@ -11,7 +11,7 @@
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/domain/outdated.h"
+#include "modules/guest-domain/outdated.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 

@@ -11,7 +11,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/claim/claim.h"
+#include "modules/guest-claim/claim.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/in-use.h"
 #include "modules/libvirt/new-disk.h"

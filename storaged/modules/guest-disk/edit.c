@@ -7,7 +7,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/libvirt/command.h"
 #include "modules/migration/migration.h"
 #include "wire/json-literal.h"

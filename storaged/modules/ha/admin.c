@@ -11,7 +11,7 @@
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "modules/fencing/ability.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/ha-state/definition.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/rules/command.h"

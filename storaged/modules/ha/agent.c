@@ -24,7 +24,7 @@
 #include "core/nodes/guard-client.h"
 #include "core/storage/storage.h"
 #include "host/guest-process.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/fitness.h"
 #include "modules/ha/module-state.h"

@@ -6,7 +6,7 @@
 #include "api/route.h"
 #include "base/macro.h"
 #include "base/try.h"
-#include "modules/guest/follow.h"
+#include "modules/guest-domain/follow.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/agent.h"
 #include "modules/ha/own-node.h"

@@ -7,7 +7,7 @@
 #include "base/alloc.h"
 #include "base/fault.h"
 #include "base/try.h"
-#include "modules/guest/domain/published-domain.h"
+#include "modules/guest-domain/published-domain.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/local-resource.h"

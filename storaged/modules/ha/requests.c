@@ -9,7 +9,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/ha-state/gate.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/agent.h"

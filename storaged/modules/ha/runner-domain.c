@@ -2,7 +2,7 @@
 /* Runs libvirt domains. libvirt's files tell whether a domain is defined or runs, even if libvirtd is down or hangs. */
 #include "base/alloc.h"
 #include "base/try.h"
-#include "modules/guest/domain/start.h"
+#include "modules/guest-claim/start.h"
 #include "modules/ha/runner.h"
 
 #include "base/clock.h"
@@ -10,9 +10,9 @@
 #include "core/config/config.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/domain/newest.h"
-#include "modules/guest/domain/portable.h"
-#include "modules/guest/domain/published-domain.h"
+#include "modules/guest-domain/newest.h"
+#include "modules/guest-domain/portable.h"
+#include "modules/guest-domain/published-domain.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha-state/definition.h"

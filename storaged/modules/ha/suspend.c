@@ -19,7 +19,7 @@
 #include "cluster/membership.h"
 #include "core/job/each.h"
 #include "core/nodes/guard-client.h"
-#include "modules/guest/control.h"
+#include "modules/guest-control/control.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/rules/guard.h"
 #include "modules/ha/module-state.h"

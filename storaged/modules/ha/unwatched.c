@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/record.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/guest-record/record-kinds.h"
 #include "modules/ha-state/definition.h"
 #include "modules/ha-state/identity.h"

@@ -4,7 +4,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/start.h"
+#include "modules/guest-claim/start.h"
 #include "modules/ha-state/store.h"
 #include "modules/libvirt/export.h"
 

@@ -11,7 +11,7 @@
 #include "core/job/background-task.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/state.h"
-#include "modules/guest/control.h"
+#include "modules/guest-control/control.h"
 #include "modules/guest/domain/domain.h"
 
 #define RESUME_WITHIN_USEC (120 * USEC_PER_SEC)

@@ -3,7 +3,7 @@
 
 #include "base/message.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/start.h"
+#include "modules/guest-claim/start.h"
 #include "wire/command-name.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"

@@ -6,7 +6,7 @@
 #include "base/try.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest-domain/ceph-login.h"
 #include "wire/json-build.h"
 #include "wire/volname.h"
 

@@ -11,7 +11,7 @@
 #include "core/job/record.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/frozen.h"
+#include "modules/guest-control/frozen.h"
 #include "modules/guest/record-kinds.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"

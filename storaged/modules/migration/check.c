@@ -9,7 +9,7 @@
 #include "core/nodes/stream.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/outdated.h"
+#include "modules/guest-domain/outdated.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/migration.h"
 #include "modules/guest/volumes.h"

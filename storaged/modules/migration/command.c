@@ -9,7 +9,7 @@
 #include "core/job/task.h"
 #include "core/nodes/node-call.h"
 #include "modules/guest/inventory-index.h"
-#include "modules/guest/policy.h"
+#include "modules/guest-control/policy.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/rules.h"
 #include "wire/json-rows.h"

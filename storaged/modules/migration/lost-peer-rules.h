@@ -2,7 +2,7 @@
 #pragma once
 /* Decides, as a pure function, what one node of a migration does with a volume's ticket when the other node is lost. */
 #include "core/volume/ticket.h"
-#include "modules/guest/migrating-copy.h"
+#include "modules/guest-control/migrating-copy.h"
 
 /* Where the <vmid>.conf is that names the volume. Proxmox VE moves it to the target at the switch. */
 enum config_place {

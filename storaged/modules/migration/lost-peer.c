@@ -13,7 +13,7 @@
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
-#include "modules/guest/control.h"
+#include "modules/guest-control/control.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/migration/lost-peer-rules.h"
 #include "modules/migration/parts.h"

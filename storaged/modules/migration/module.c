@@ -8,7 +8,7 @@
 #include "core/module.h"
 #include "core/volume/records.h"
 #include "core/volume/state.h"
-#include "modules/guest/claim/claim.h"
+#include "modules/guest-claim/claim.h"
 #include "modules/guest/inventory.h"
 #include "modules/migration/autostart.h"
 #include "modules/migration/lost-peer.h"

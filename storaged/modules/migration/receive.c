@@ -16,7 +16,7 @@
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/state.h"
-#include "modules/guest/domain/start.h"
+#include "modules/guest-claim/start.h"
 #include "modules/migration/local-disks.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/relay.h"

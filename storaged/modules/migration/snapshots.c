@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/portable.h"
 #include "wire/json-rows.h"
 
 /*

@@ -10,13 +10,13 @@
 #include "core/storage/action.h"
 #include "core/volume/records.h"
 #include "core/volume/state.h"
-#include "modules/guest/domain/saved.h"
+#include "modules/guest-domain/saved.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 
 #include "base/fault.h"
 #include "core/storage/storage.h"
-#include "modules/guest/switch.h"
+#include "modules/guest-domain/switch.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 

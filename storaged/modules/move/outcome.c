@@ -5,7 +5,7 @@
  */
 #include "modules/move/outcome.h"
 
-#include "modules/guest/switch.h"
+#include "modules/guest-domain/switch.h"
 #include "wire/volname.h"
 
 static enum move_side names_neither(const MoveDisk *d, struct storaged_error *err)

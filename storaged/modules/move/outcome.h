@@ -5,7 +5,7 @@
  * the journal and the guest's state, and do no I/O. If the live side can't be determined, a function returns
  * SIDE_UNKNOWN and sets `err`. Both volumes are then kept.
  */
-#include "modules/guest/switch.h"
+#include "modules/guest-domain/switch.h"
 #include "modules/move/journal.h"
 
 /*

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "core/volume/volume.h"
-#include "modules/guest/switch.h"
+#include "modules/guest-domain/switch.h"
 #include "modules/move/journal.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"

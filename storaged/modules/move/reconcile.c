@@ -12,7 +12,7 @@
 #include "core/nodes/nodes.h"
 #include "core/storage/managed.h"
 #include "host/guest-process.h"
-#include "modules/guest/split-cluster.h"
+#include "modules/guest-claim/split-cluster.h"
 #include "modules/move/old-file.h"
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"

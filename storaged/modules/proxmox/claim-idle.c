@@ -19,7 +19,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "core/volume/state.h"
-#include "modules/guest/claim/claim-parts.h"
+#include "modules/guest-claim/claim-parts.h"
 #include "modules/guest/inventory-index.h"
 #include "wire/volname.h"
 

@@ -17,7 +17,7 @@
 #include "core/volume/held.h"
 #include "core/volume/lock.h"
 #include "core/volume/volume.h"
-#include "modules/guest/claim/claim.h"
+#include "modules/guest-claim/claim.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/manage.h"

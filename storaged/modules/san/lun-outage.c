@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
-#include "modules/guest/outage.h"
+#include "modules/guest-control/outage.h"
 #include "modules/san/lun.h"
 #include "wire/json-rows.h"
 

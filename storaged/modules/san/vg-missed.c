@@ -9,7 +9,7 @@
 #include "core/volume/records.h"
 #include "core/volume/state.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/outage.h"
+#include "modules/guest-control/outage.h"
 #include "modules/san/module-state.h"
 #include "modules/san/vg-stray.h"
 #include "wire/json-literal.h"

@@ -12,7 +12,7 @@
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
 #include "modules/ceph/daemons.h"
-#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest-domain/ceph-login.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/unlisted.h"
 #include "modules/move/plan.h"

@@ -9,7 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/storage/definition.h"
-#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest-domain/ceph-login.h"
 #include "modules/members/runtime.h"
 #include "modules/separate/parts.h"
 

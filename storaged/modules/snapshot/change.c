@@ -16,7 +16,7 @@
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/frozen.h"
+#include "modules/guest-control/frozen.h"
 #include "modules/snapshot/record-kinds.h"
 #include "modules/thin/extend.h"
 #include "wire/json-literal.h"

@@ -10,7 +10,7 @@
 #include "core/storage/limit.h"
 #include "core/volume/operation-lock.h"
 #include "core/volume/volume.h"
-#include "modules/guest/control.h"
+#include "modules/guest-control/control.h"
 #include "modules/snapshot/layers.h"
 #include "modules/snapshot/snapshot.h"
 #include "wire/guest.h"

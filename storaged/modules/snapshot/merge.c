@@ -21,7 +21,7 @@
 #include "base/fs.h"
 #include "base/try.h"
 #include "core/volume/lock.h"
-#include "modules/guest/block-job.h"
+#include "modules/guest-control/block-job.h"
 #include "modules/snapshot/merge-pace.h"
 #include "wire/json-literal.h"
 

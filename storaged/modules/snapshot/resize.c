@@ -10,7 +10,7 @@
 #include "access/access.h"
 #include "base/try.h"
 #include "core/config/traits.h"
-#include "modules/guest/switch.h"
+#include "modules/guest-domain/switch.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

@@ -11,7 +11,7 @@
 #include "host/guest-process.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/stranded.h"
+#include "modules/guest-domain/stranded.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/name-conflict.h"

@@ -35,7 +35,7 @@
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
-#include "modules/guest/migrating-copy.h"
+#include "modules/guest-control/migrating-copy.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/thin.h"
 #include "modules/thin/watch.h"

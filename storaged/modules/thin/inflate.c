@@ -19,7 +19,7 @@
 #include "core/volume/settle.h"
 #include "core/volume/state.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/resume.h"
+#include "modules/guest-control/resume.h"
 #include "modules/thin/extend.h"
 #include "modules/thin/inflate-plan.h"
 #include "modules/thin/record-kinds.h"

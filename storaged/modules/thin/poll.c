@@ -11,7 +11,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "host/guest-process.h"
-#include "modules/guest/resume.h"
+#include "modules/guest-control/resume.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
 #include "wire/json-literal.h"

@@ -11,7 +11,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/module.h"
-#include "modules/guest/follow.h"
+#include "modules/guest-domain/follow.h"
 #include "tests/unit/core/play.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"

@@ -23,7 +23,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/pauses.h"
+#include "modules/guest-control/pauses.h"
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/job/task.h"

@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "modules/guest/claim/claim-rules.h"
+#include "modules/guest-claim/claim-rules.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

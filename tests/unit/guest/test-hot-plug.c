@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "modules/guest/hot-plug/rules.h"
+#include "modules/guest-domain/hot-plug/rules.h"
 
 #define JUDGE(...) plug_judge(&(PlugFacts) { .is_hot_plugged = true, __VA_ARGS__ })
 #define NEXT(...) removal_next(&(RemovalFacts) { __VA_ARGS__ })

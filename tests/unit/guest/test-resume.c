@@ -10,9 +10,9 @@
 #include "modules/guest/migration.h"
 #include "modules/guest/module-state.h"
 #include "modules/guest/name-conflict.h"
-#include "modules/guest/pauses.h"
-#include "modules/guest/policy.h"
-#include "modules/guest/resume.h"
+#include "modules/guest-control/pauses.h"
+#include "modules/guest-control/policy.h"
+#include "modules/guest-control/resume.h"
 #include "modules/modules.h"
 #include "modules/thin/module-state.h"
 

@@ -6,8 +6,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "modules/guest/domain/newest.h"
-#include "modules/guest/domain/portable.h"
+#include "modules/guest-domain/newest.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/ha/disks.h"
 #include "modules/ha/lasting-locks.h"
 #include "modules/ha-state/identity.h"

@@ -17,7 +17,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/domain/published-domain.h"
+#include "modules/guest-domain/published-domain.h"
 #include "modules/guest/domain/published-list.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"

@@ -14,7 +14,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/health/doctor/examination.h"
-#include "modules/guest/domain/stranded.h"
+#include "modules/guest-domain/stranded.h"
 #include "modules/guest/guest.h"
 #include "modules/ha/problems.h"
 #include "wire/json-literal.h"

@@ -8,7 +8,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
-#include "modules/guest/claim/double-use.h"
+#include "modules/guest-claim/double-use.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/volumes.h"
 #include "modules/proxmox/manage.h"

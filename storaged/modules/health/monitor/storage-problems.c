@@ -2,7 +2,7 @@
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
-#include "modules/guest/pauses.h"
+#include "modules/guest-control/pauses.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/holders.h"

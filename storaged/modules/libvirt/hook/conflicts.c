@@ -201,7 +201,7 @@ static int judge_other_guest(const Start *s, const DiskRef *ours, const Guest *o
 
 /*
  * Checks a volume for which this guest takes no lease against the guests of other nodes. The opposite case is refused
- * at activation (modules/guest/in-use-volume.c).
+ * at activation (modules/guest-claim/in-use-volume.c).
  */
 static int check_running(Job *j, const Start *s, const DiskRef *ours, struct storaged_error *err)
 {

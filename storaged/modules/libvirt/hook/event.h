@@ -2,8 +2,8 @@
 #pragma once
 /* An event of a libvirt guest as libvirt's hook reports it, and the functions that record the event on this node. */
 #include "core/job/background-task.h"
-#include "modules/guest/domain/outdated.h"
-#include "modules/guest/domain/saved.h"
+#include "modules/guest-domain/outdated.h"
+#include "modules/guest-domain/saved.h"
 
 enum hook_operation {
         HOOK_MIGRATE, /* the first event on the target node of a migration */

@@ -20,13 +20,13 @@
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
 #include "core/volume/voided-task.h"
-#include "modules/guest/claim/claim.h"
-#include "modules/guest/domain/ceph-login.h"
-#include "modules/guest/domain/copy.h"
+#include "modules/guest-claim/claim.h"
+#include "modules/guest-domain/ceph-login.h"
+#include "modules/guest-domain/copy.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/domain/outdated.h"
-#include "modules/guest/domain/unsaved.h"
-#include "modules/guest/follow.h"
+#include "modules/guest-domain/outdated.h"
+#include "modules/guest-domain/unsaved.h"
+#include "modules/guest-domain/follow.h"
 #include "modules/guest/places.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
@@ -541,7 +541,7 @@ static int watch_if_arriving(Job *j, Hook *h, const GuestVolume *v, const Volume
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        /* If the guest's state can't be read, modules/guest/follow.c takes the leases later. */
+        /* If the guest's state can't be read, modules/guest-domain/follow.c takes the leases later. */
         bool may_take = h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &why) > 0;
 
         VEC_EACH (v, &h->volumes)

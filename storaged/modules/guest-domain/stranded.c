@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest-record/record.h"
+#include "modules/guest-domain/stranded.h"
+
+#include "base/alloc.h"
+#include "base/try.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/record-kinds.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
+
+int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_online && !m->is_local)
+                        strlist_append(&offline, m->name);
+        r = job_add_published_guests(j, &offline, &all, err);
+        INVENTORY_EACH (g, &all) {
+                AUTO_JSON *record = NULL;
+
+                if (r >= 0 && g->uuid)
+                        r = job_record_read(j, &domain_record_kind, g->uuid, &record, err);
+                if (str_eq(json_get_string(record, "node") ?: g->node, g->node) && inventory_add(ret, g) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+int job_stranded_list(Job *j, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *rows = json_array();
+
+        TRY(job_stranded_collect(j, &guests, err));
+        INVENTORY_EACH (g, &guests)
+                if (json_push(rows, guest_to_json(g)) < 0)
+                        return error_oom(err);
+        *ret = TAKE(rows);
+        return 0;
+}
