@@ -196,6 +196,8 @@ typedef struct ModuleHooks {
          * go of the guest. `guest` is a name or a UUID.
          */
         void (*yield_backup)(Job *j, const char *guest, enum guest_change change);
+        /* This node's libvirt definitions have changed. `undefined` has the UUIDs of the guests that it has lost. */
+        int (*follow_definitions)(Job *j, const StrList *undefined, bool has_guests, struct storaged_error *err);
         /* Tells whether this node's libvirt guest is in a backup that would give way to its migration. */
         bool (*has_yielding_backup)(const Core *c, const char *uuid);
         /* Tells whether this node watches thin disks, and so will extend one that is full. */

@@ -279,7 +279,7 @@ const RecordKind local_vg_writer_record_kind = {
 const RecordKind fence_node_record_kind = {
         .path = OURS "fencing/node-*.json",
         ABOUT("0.2.0", "A node's addresses, NVMe host identifier and capabilities."),
-        .writer = WRITER_ITS_NODE,
+        .writer = WRITER_ANY_NODE, /* its node; another one only clears "watchdog" when it unfences that */
         FATE(DROPPED, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
 };

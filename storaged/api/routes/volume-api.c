@@ -16,8 +16,8 @@
 #include "wire/json.h"
 #include "wire/message-codes.h"
 
-/* For modules/guest-claim/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size
- * itself.
+/* For modules/guest-claim/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the
+ * size itself.
  */
 static const char *get_size_rule(Request *r, enum volume_op op)
 {

@@ -2,8 +2,8 @@
 #pragma once
 /*
  * Each node publishes a record of the volumes that its running guests use without a lease
- * (modules/guest-domain/publish-running.c). If the node is still a cluster member but its storaged does not answer, these
- * functions use that record instead.
+ * (modules/guest-domain/publish-running.c). If the node is still a cluster member but its storaged does not answer,
+ * these functions use that record instead.
  */
 #include "core/job/background-task.h"
 

@@ -2,8 +2,8 @@
 #pragma once
 /*
  * Controls QEMU's block jobs. storaged-guest and storaged-libvirt offer the same operations: "job", which only reads
- * the status, "speed", "pivot" and "abort". Each answers with a BlockJobStatus. modules/guest-control/block-job.h explains that
- * type and the operations.
+ * the status, "speed", "pivot" and "abort". Each answers with a BlockJobStatus. modules/guest-control/block-job.h
+ * explains that type and the operations.
  */
 #include "helpers/guest/qmp.h"
 

@@ -35,7 +35,7 @@ static const ProblemCheck problem_checks[] = {
 
 const Module guest_backup_module = {
         .name = "guest-backup",
-        .needs = MODULE_NEEDS("guest", "libvirt", "migration", "move"),
+        .needs = MODULE_NEEDS("guest", "guest-domain", "libvirt", "migration", "move"),
         .routes = MODULE_ROUTES(guest_backup_routes, backup_job_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&backup_leftovers_background_task,
                                                     &restore_leftovers_background_task,

@@ -17,7 +17,7 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/job/record.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-claim/record-kinds.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"

@@ -6,7 +6,7 @@
  */
 #include "base/alloc.h"
 #include "base/try.h"
-#include "modules/guest/in-use.h"
+#include "modules/guest-claim/in-use-volume.h"
 
 #include "access/access.h"
 #include "base/clock.h"

@@ -23,8 +23,8 @@
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
-#include "modules/guest/module-state.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-claim/module-state.h"
+#include "modules/guest-claim/record-kinds.h"
 #include "wire/config/section-edit.h"
 #include "wire/json-literal.h"
 #include "wire/json-struct.h"
@@ -232,7 +232,7 @@ static int observe(Core *c, void *data, struct storaged_error *err)
 /* Returns this process's notes about the node: {"online": it was seen so, "new", "observed": CLOCK_MONOTONIC}. */
 static json_object *get_notes(const Core *c, const char *node)
 {
-        GuestModuleState *state = guest_module_state(c);
+        GuestClaimModuleState *state = guest_claim_module_state(c);
 
         if (!state->lost_nodes)
                 state->lost_nodes = json_empty_object();
@@ -241,7 +241,7 @@ static json_object *get_notes(const Core *c, const char *node)
 
 void pve_ha_end(Core *c)
 {
-        json_object_put(TAKE(guest_module_state(c)->lost_nodes));
+        json_object_put(TAKE(guest_claim_module_state(c)->lost_nodes));
 }
 
 /* Returns when the node was lost. Returns 0 if it is online, is no member, or may have a quorum of its own. */

@@ -4,7 +4,7 @@
 #include "base/try.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-control/module-state.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
 
@@ -18,7 +18,7 @@ int job_guest_has_agent(Job *j, const Guest *g, struct storaged_error *err)
 
 void frozen_note(const Core *c, json_object *run, bool may_be_frozen)
 {
-        GuestModuleState *state = guest_module_state(c);
+        GuestControlModuleState *state = guest_control_module_state(c);
         const char *id = json_get_string(run, "id") ?: "";
 
         if (!state->frozen)
@@ -31,7 +31,7 @@ void frozen_note(const Core *c, json_object *run, bool may_be_frozen)
 
 void problems_of_frozen_guests(Problems *list)
 {
-        json_object *frozen = guest_module_state(list->core)->frozen;
+        json_object *frozen = guest_control_module_state(list->core)->frozen;
 
         if (!frozen)
                 return;

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "core/storage/consent.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-control/module-state.h"
 #include "wire/image/l2-cache.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
@@ -64,7 +64,7 @@ static json_object *tune_guest(Job *j, const Guest *g, json_object *earlier)
 
 void job_large_files_tune(Job *j, const Inventory *guests)
 {
-        GuestModuleState *state = guest_module_state(job_get_core(j));
+        GuestControlModuleState *state = guest_control_module_state(job_get_core(j));
         AUTO_JSON *earlier = json_object_get(state->tuned_files), *tuned = json_empty_object();
 
         INVENTORY_EACH (g, guests) {

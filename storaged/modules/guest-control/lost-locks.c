@@ -9,7 +9,7 @@
 #include "base/mounts.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-control/module-state.h"
 #include "modules/guest-control/pauses.h"
 #include "wire/json-rows.h"
 
@@ -72,13 +72,13 @@ int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct 
                     json_push(pids, json_object_new_uint64(g->pid)) < 0)
                         return error_oom(err);
         if (json_add_bool01(args, "only-these", true) < 0 ||
-            (guest_module_state(c)->pauses->readings &&
-             json_add(args, "before", json_object_get(guest_module_state(c)->pauses->readings)) < 0))
+            (guest_control_module_state(c)->pauses->readings &&
+             json_add(args, "before", json_object_get(guest_control_module_state(c)->pauses->readings)) < 0))
                 return error_oom(err);
         r = json_count_rows(pids) > 0 ? job_agent(j, AGENT_QEMU, "reach", NULL, args, &readings, err) : 0;
         if (r < 0)
                 return r;
-        return note_readings(guest_module_state(c)->pauses, guests, readings) < 0 ? error_oom(err) : 0;
+        return note_readings(guest_control_module_state(c)->pauses, guests, readings) < 0 ? error_oom(err) : 0;
 }
 
 int lost_locks_check(const Core *c, const Guest *g, struct storaged_error *err)

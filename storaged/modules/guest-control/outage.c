@@ -12,8 +12,8 @@
 #include "core/storage/consent.h"
 #include "modules/guest-control/control.h"
 #include "modules/guest/host-disk.h"
-#include "modules/guest/module-state.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-control/module-state.h"
+#include "modules/guest-control/record-kinds.h"
 #include "modules/guest-control/resume.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -36,7 +36,7 @@ static bool is_on_maps(const Core *c, const DiskRef *disk, const StrList *maps)
 
 void outage_note_dead_maps(Core *c, const StrList *maps)
 {
-        GuestModuleState *state = guest_module_state(c);
+        GuestControlModuleState *state = guest_control_module_state(c);
 
         if (maps->n < state->dead_maps.n)
                 background_task_schedule(c, &resume_background_task, 0);
@@ -48,7 +48,7 @@ void outage_note_dead_maps(Core *c, const StrList *maps)
 
 void outage_note_moved_volumes(Core *c, const char *storage, const StrList *volids)
 {
-        GuestModuleState *state = guest_module_state(c);
+        GuestControlModuleState *state = guest_control_module_state(c);
         json_object *list = json_array();
 
         if (volids->n < json_count_rows(json_get(state->moved_volumes, storage)))
@@ -69,7 +69,7 @@ static int check_not_moved(const Core *c, const DiskRef *disk, struct storaged_e
         if (!disk->volid || !disk->is_attached || volid_split(disk->volid, storage, &volname, NULL) < 0)
                 return 0;
         s = config_find(c->config, storage);
-        moved = json_get(guest_module_state(c)->moved_volumes, storage);
+        moved = json_get(guest_control_module_state(c)->moved_volumes, storage);
         const bool is_watched = s && s->type && type_find_action(s->type, "pvmove-follow");
         if (is_watched && !moved)
                 return error_set(err, -EAGAIN, MSG(STORAGE_NOT_EXAMINED_YET, "storage '%s' has not been examined yet"),
@@ -84,7 +84,7 @@ static int check_not_moved(const Core *c, const DiskRef *disk, struct storaged_e
 
 int outage_check_ended(const Core *c, const Guest *g, struct storaged_error *err)
 {
-        const GuestModuleState *state = guest_module_state(c);
+        const GuestControlModuleState *state = guest_control_module_state(c);
 
         GUEST_EACH_DISK_REF (disk, g) {
                 if (!state->knows_dead_maps || is_on_maps(c, disk, &state->dead_maps))
@@ -107,8 +107,8 @@ static void pause_free(void *data)
 {
         OutagePause *p = data;
 
-        json_object_object_del(guest_module_state(p->core)->being_paused, p->name);
-        guest_module_state(p->core)->last_paused_usec = now_usec();
+        json_object_object_del(guest_control_module_state(p->core)->being_paused, p->name);
+        guest_control_module_state(p->core)->last_paused_usec = now_usec();
         guest_deinit(&p->guest);
         free(p->name);
         free(p);
@@ -147,7 +147,7 @@ static int begin_pause(Core *c, const Guest *g, const char *cause)
 {
         AUTO(freep) char *name = make_name(g);
         AUTO_JSON *copy = guest_to_json(g);
-        GuestModuleState *state = guest_module_state(c);
+        GuestControlModuleState *state = guest_control_module_state(c);
         OutagePause *p;
 
         if (json_get(state->being_paused, name))
@@ -231,7 +231,7 @@ static Guest *find_guest(Inventory *guests, const char *name)
 
 int outage_mark_guests(Core *c, Inventory *guests, uint64_t read_usec, struct storaged_error *err)
 {
-        const GuestModuleState *state = guest_module_state(c);
+        const GuestControlModuleState *state = guest_control_module_state(c);
         /* An inventory from before the end of a pause may still show that guest as running. */
         const bool is_pausing = state->being_paused && json_object_object_length(state->being_paused) > 0;
         const bool is_current = !is_pausing && read_usec > state->last_paused_usec;

@@ -10,16 +10,18 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
-#include "modules/guest/module-state.h"
+#include "core/module.h"
+#include "modules/guest-control/module-state.h"
 
 #define ALARM "guest-paused"
 #define MOMENT_USEC (5 * USEC_PER_SEC)
 
 static Pause *find(const Core *c, const Guest *g)
 {
-        for (size_t i = 0; guest_module_state(c)->pauses && i < guest_module_state(c)->pauses->all.n; i++)
-                if (str_eq(guest_module_state(c)->pauses->all.items[i].guest, g->id))
-                        return &guest_module_state(c)->pauses->all.items[i];
+        for (size_t i = 0; guest_control_module_state(c)->pauses && i < guest_control_module_state(c)->pauses->all.n;
+             i++)
+                if (str_eq(guest_control_module_state(c)->pauses->all.items[i].guest, g->id))
+                        return &guest_control_module_state(c)->pauses->all.items[i];
         return NULL;
 }
 
@@ -65,17 +67,18 @@ static Pause *add(Pauses *pauses, const Guest *g)
 
 int pauses_keep(Core *c, const Inventory *guests)
 {
-        if (!guest_module_state(c)->pauses && !(guest_module_state(c)->pauses = calloc(1, sizeof(Pauses))))
+        if (!guest_control_module_state(c)->pauses &&
+            !(guest_control_module_state(c)->pauses = calloc(1, sizeof(Pauses))))
                 return -ENOMEM;
-        for (size_t i = guest_module_state(c)->pauses->all.n; i-- > 0;)
-                if (!may_be_paused(guests, &guest_module_state(c)->pauses->all.items[i]))
-                        drop(guest_module_state(c)->pauses, i);
+        for (size_t i = guest_control_module_state(c)->pauses->all.n; i-- > 0;)
+                if (!may_be_paused(guests, &guest_control_module_state(c)->pauses->all.items[i]))
+                        drop(guest_control_module_state(c)->pauses, i);
         /*
          * Add the paused guests to the list now, before pauses_note() has recorded why they are paused. Otherwise an
          * alarm that was raised before storaged's restart would end in between.
          */
         INVENTORY_EACH (g, guests)
-                if (guest_is_stalled(g) && !find(c, g) && !add(guest_module_state(c)->pauses, g))
+                if (guest_is_stalled(g) && !find(c, g) && !add(guest_control_module_state(c)->pauses, g))
                         return -ENOMEM;
         return 0;
 }
@@ -131,10 +134,10 @@ void pauses_note_progress(Core *c, const Guest *g, const DiskRef *disk, const Di
                 pauses_forget(c, g);
                 p = NULL;
         }
-        if (!progress->is_stalled || !disk->io_status || !guest_module_state(c)->pauses)
+        if (!progress->is_stalled || !disk->io_status || !guest_control_module_state(c)->pauses)
                 return;
         if (!p)
-                p = add(guest_module_state(c)->pauses, g);
+                p = add(guest_control_module_state(c)->pauses, g);
         alloc_check(p && str_set(&p->slot, disk->slot) >= 0);
         p->pid = g->pid;
         p->counts_reads = !str_eq(disk->io_status, "nospace");
@@ -154,9 +157,9 @@ void pauses_suspect_array(Core *c, const Guest *g, const DiskRef *disk)
 
 bool pauses_show_full_array(const Core *c, const char *storage)
 {
-        if (!guest_module_state(c)->pauses)
+        if (!guest_control_module_state(c)->pauses)
                 return false;
-        VEC_EACH (pause, &guest_module_state(c)->pauses->all)
+        VEC_EACH (pause, &guest_control_module_state(c)->pauses->all)
                 if (pause->is_array_full && pause->lasts && str_eq(pause->storage, storage))
                         return true;
         return false;
@@ -164,7 +167,7 @@ bool pauses_show_full_array(const Core *c, const char *storage)
 
 bool pauses_exist(const Core *c)
 {
-        return guest_module_state(c)->pauses && guest_module_state(c)->pauses->all.n > 0;
+        return guest_control_module_state(c)->pauses && guest_control_module_state(c)->pauses->all.n > 0;
 }
 
 void pauses_forget(Core *c, const Guest *g)
@@ -172,24 +175,26 @@ void pauses_forget(Core *c, const Guest *g)
         const Pause *p = find(c, g);
 
         if (p)
-                drop(guest_module_state(c)->pauses, (size_t) (p - guest_module_state(c)->pauses->all.items));
+                drop(guest_control_module_state(c)->pauses,
+                     (size_t) (p - guest_control_module_state(c)->pauses->all.items));
 }
 
 void pauses_end(Core *c)
 {
-        if (!guest_module_state(c)->pauses)
+        if (!guest_control_module_state(c)->pauses)
                 return;
-        while (guest_module_state(c)->pauses->all.n > 0)
-                drop(guest_module_state(c)->pauses, guest_module_state(c)->pauses->all.n - 1);
-        VEC_DEINIT(&guest_module_state(c)->pauses->all);
-        strlist_deinit(&guest_module_state(c)->pauses->lost_locks);
-        json_object_put(guest_module_state(c)->pauses->readings);
-        free(TAKE(guest_module_state(c)->pauses));
+        while (guest_control_module_state(c)->pauses->all.n > 0)
+                drop(guest_control_module_state(c)->pauses, guest_control_module_state(c)->pauses->all.n - 1);
+        VEC_DEINIT(&guest_control_module_state(c)->pauses->all);
+        strlist_deinit(&guest_control_module_state(c)->pauses->lost_locks);
+        json_object_put(guest_control_module_state(c)->pauses->readings);
+        free(TAKE(guest_control_module_state(c)->pauses));
 }
 
 bool pauses_has_lost_lock(const Core *c, const char *guest)
 {
-        return guest_module_state(c)->pauses && strlist_has(&guest_module_state(c)->pauses->lost_locks, guest);
+        return guest_control_module_state(c)->pauses &&
+               strlist_has(&guest_control_module_state(c)->pauses->lost_locks, guest);
 }
 
 static void report_lost_lock(Problems *list, const char *guest)
@@ -216,13 +221,13 @@ static const char *explain(Problems *list, const Pause *p)
 
 void pauses_report(Problems *list)
 {
-        if (!guest_module_state(list->core)->pauses) {
+        if (!guest_control_module_state(list->core)->pauses) {
                 problem_undecided(list, ALARM, NULL);
                 return;
         }
-        VEC_EACH (guest, &guest_module_state(list->core)->pauses->lost_locks)
+        VEC_EACH (guest, &guest_control_module_state(list->core)->pauses->lost_locks)
                 report_lost_lock(list, *guest);
-        VEC_EACH (pause, &guest_module_state(list->core)->pauses->all) {
+        VEC_EACH (pause, &guest_control_module_state(list->core)->pauses->all) {
                 const Problem p = {
                         "GUEST_PAUSED",
                         SEVERITY_ERROR,

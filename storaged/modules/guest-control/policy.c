@@ -12,7 +12,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/job/record.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-control/record-kinds.h"
 #include "wire/json-literal.h"
 #include "wire/json-struct.h"
 

@@ -28,7 +28,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/guest-control/large-files.h"
 #include "modules/guest-control/lost-locks.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-control/module-state.h"
 #include "modules/guest-control/outage.h"
 #include "modules/guest-control/pauses.h"
 #include "modules/guest-control/policy.h"
@@ -481,7 +481,7 @@ static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        guest_module_state(c)->resume_checked_usec = now_usec();
+        guest_control_module_state(c)->resume_checked_usec = now_usec();
         r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
@@ -505,7 +505,7 @@ void problems_of_paused_guests(Problems *list)
 
         if (is_examined && round.paused.n == 0 && !pauses_exist(c)) /* another scan now would find nothing to do */
                 background_task_schedule(c, &resume_background_task, INTERVAL_USEC);
-        else if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_checked_usec > FRESH_USEC)
+        else if (round.paused.n > 0 || now_usec() - guest_control_module_state(c)->resume_checked_usec > FRESH_USEC)
                 background_task_schedule(c, &resume_background_task, 0);
         pauses_report(list);
 }
@@ -519,8 +519,8 @@ static bool has_changed(Core *c, const char *storage)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        uint64_t ago = guest_module_state(c)->resume_checked_usec > 0
-                               ? now_usec() - guest_module_state(c)->resume_checked_usec
+        uint64_t ago = guest_control_module_state(c)->resume_checked_usec > 0
+                               ? now_usec() - guest_control_module_state(c)->resume_checked_usec
                                : UINT64_MAX;
 
         if (e->trigger == WAKE_ON_VOLUME) {

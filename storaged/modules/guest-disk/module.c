@@ -7,6 +7,6 @@ extern const Route guest_disk_routes[]; /* guest-disk-api.c */
 
 const Module guest_disk_module = {
         .name = "guest-disk",
-        .needs = MODULE_NEEDS("guest", "libvirt", "migration", "move", "snapshot"),
+        .needs = MODULE_NEEDS("guest", "guest-claim", "guest-domain", "libvirt", "migration", "move", "snapshot"),
         .routes = MODULE_ROUTES(guest_disk_routes),
 };

@@ -27,7 +27,7 @@
 #include "modules/guest-domain/hot-plug/removal.h"
 #include "modules/guest-domain/incidents.h"
 #include "modules/guest/inventory-index.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-domain/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest-domain/publish-running.h"
 #include "modules/guest/volumes.h"
@@ -66,13 +66,13 @@ static void drop(Follower *all, size_t i)
 
 void follow_end(Core *c)
 {
-        if (!guest_module_state(c)->follower)
+        if (!guest_domain_module_state(c)->follower)
                 return;
-        while (guest_module_state(c)->follower->guests.n > 0)
-                drop(guest_module_state(c)->follower, guest_module_state(c)->follower->guests.n - 1);
-        VEC_DEINIT(&guest_module_state(c)->follower->guests);
-        (void) sd_event_source_disable_unref(guest_module_state(c)->follower->watch);
-        free(TAKE(guest_module_state(c)->follower));
+        while (guest_domain_module_state(c)->follower->guests.n > 0)
+                drop(guest_domain_module_state(c)->follower, guest_domain_module_state(c)->follower->guests.n - 1);
+        VEC_DEINIT(&guest_domain_module_state(c)->follower->guests);
+        (void) sd_event_source_disable_unref(guest_domain_module_state(c)->follower->watch);
+        free(TAKE(guest_domain_module_state(c)->follower));
 }
 
 int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
@@ -302,15 +302,15 @@ static int list_names(Core *c, StrList *ret)
                 r = sd_event_add_inotify(c->event, &watch, dir, IN_MOVED_TO, on_status, c);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        (void) sd_event_source_disable_unref(guest_module_state(c)->follower->watch);
-        guest_module_state(c)->follower->watch = watch;
+        (void) sd_event_source_disable_unref(guest_domain_module_state(c)->follower->watch);
+        guest_domain_module_state(c)->follower->watch = watch;
         return domain_list_names(c, "run", ret, NULL);
 }
 
 static int update_guests(Core *c)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT, known = STRLIST_INIT;
-        Follower *all = guest_module_state(c)->follower;
+        Follower *all = guest_domain_module_state(c)->follower;
         int r = list_names(c, &names);
 
         strlist_sort(&names);
@@ -345,11 +345,11 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         /* Take no leases if storaged's libvirt hook is not installed, because they would never be released. */
         if (!domain_has_hook(c))
                 return 0;
-        guest_module_state(c)->follower = guest_module_state(c)->follower ?: calloc(1, sizeof(Follower));
-        r = guest_module_state(c)->follower ? update_guests(c) : -ENOMEM;
+        guest_domain_module_state(c)->follower = guest_domain_module_state(c)->follower ?: calloc(1, sizeof(Follower));
+        r = guest_domain_module_state(c)->follower ? update_guests(c) : -ENOMEM;
         if (r < 0)
                 return error_set(err, r, "%s: %s", "/run/libvirt/qemu", strerror(-r));
-        VEC_EACH (f, &guest_module_state(c)->follower->guests) {
+        VEC_EACH (f, &guest_domain_module_state(c)->follower->guests) {
                 int n = r == -ECANCELED ? 0 : follow_if_changed(j, f, &why);
 
                 if (n < 0)
@@ -363,8 +363,8 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
 static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
-        if (guest_module_state(c)->follower)
-                guest_module_state(c)->follower->needs_full_check = true;
+        if (guest_domain_module_state(c)->follower)
+                guest_domain_module_state(c)->follower->needs_full_check = true;
         if (!c->is_stopping && domain_has_hook(c))
                 background_task_schedule(c, &follow_background_task, 0);
 }
@@ -382,9 +382,9 @@ const BackgroundTask follow_background_task = {
 
 void follow_report_conflicts(Problems *list)
 {
-        if (!guest_module_state(list->core)->follower)
+        if (!guest_domain_module_state(list->core)->follower)
                 return;
-        VEC_EACH (f, &guest_module_state(list->core)->follower->guests) {
+        VEC_EACH (f, &guest_domain_module_state(list->core)->follower->guests) {
                 const Problem p = { "GUEST_WITHOUT_LEASE",
                                     SEVERITY_ERROR,
                                     .object = f->name,

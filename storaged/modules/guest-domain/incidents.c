@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-domain/module-state.h"
 #include "wire/domain-xml.h"
 
 #define REPORT_USEC (3600 * USEC_PER_SEC)
@@ -30,13 +30,13 @@ static void add(Core *c, const char *guest, const Incident *incident)
         *copy = *incident;
         (void) snprintf(copy->guest, sizeof(copy->guest), "%s", guest);
         copy->end_usec = now_usec() + REPORT_USEC;
-        copy->next = guest_module_state(c)->incidents;
-        guest_module_state(c)->incidents = copy;
+        copy->next = guest_domain_module_state(c)->incidents;
+        guest_domain_module_state(c)->incidents = copy;
 }
 
 static bool is_reported(const Core *c, const char *summary)
 {
-        for (const Incident *i = guest_module_state(c)->incidents; i && now_usec() < i->end_usec; i = i->next)
+        for (const Incident *i = guest_domain_module_state(c)->incidents; i && now_usec() < i->end_usec; i = i->next)
                 if (str_eq(i->summary, summary))
                         return true;
         return false;
@@ -115,7 +115,7 @@ void incidents_note_missing_header(Core *c, const char *guest, const char *volid
 
 void incidents_report(Problems *list)
 {
-        for (const Incident *i = guest_module_state(list->core)->incidents; i && now_usec() < i->end_usec;
+        for (const Incident *i = guest_domain_module_state(list->core)->incidents; i && now_usec() < i->end_usec;
              i = i->next) {
                 const Problem p = { i->code, SEVERITY_ERROR, .object = i->guest, .remedy = i->remedy,
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
@@ -126,10 +126,10 @@ void incidents_report(Problems *list)
 
 void incidents_end(Core *c)
 {
-        while (guest_module_state(c)->incidents) {
-                Incident *first = guest_module_state(c)->incidents;
+        while (guest_domain_module_state(c)->incidents) {
+                Incident *first = guest_domain_module_state(c)->incidents;
 
-                guest_module_state(c)->incidents = first->next;
+                guest_domain_module_state(c)->incidents = first->next;
                 free(first);
         }
 }

@@ -13,7 +13,7 @@
 #include "base/fs.h"
 #include "base/try.h"
 #include "core/job/record.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 
 static const JsonField fields[] = {
         JSON_BOOL(LastRun, has_run, "has-run"),

@@ -27,7 +27,7 @@
 #include "modules/guest-domain/follow.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-domain/module-state.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
@@ -62,13 +62,13 @@ typedef struct RunningPublisher {
 
 void publish_running_end(Core *c)
 {
-        if (!guest_module_state(c)->running_publisher)
+        if (!guest_domain_module_state(c)->running_publisher)
                 return;
-        (void) sd_event_source_disable_unref(guest_module_state(c)->running_publisher->watch);
-        free(guest_module_state(c)->running_publisher->published);
-        free(guest_module_state(c)->running_publisher->others);
-        strlist_deinit(&guest_module_state(c)->running_publisher->leased);
-        free(TAKE(guest_module_state(c)->running_publisher));
+        (void) sd_event_source_disable_unref(guest_domain_module_state(c)->running_publisher->watch);
+        free(guest_domain_module_state(c)->running_publisher->published);
+        free(guest_domain_module_state(c)->running_publisher->others);
+        strlist_deinit(&guest_domain_module_state(c)->running_publisher->leased);
+        free(TAKE(guest_domain_module_state(c)->running_publisher));
 }
 
 /* --- detecting changes in the files that processes and the kernel have open */
@@ -175,8 +175,8 @@ static void watch_qemu(Core *c)
 
         if (uname(&host) == 0 && str_printf(&path, "%s/usr/bin/qemu-system-%s", c->paths.root, host.machine) >= 0)
                 (void) sd_event_add_inotify(c->event, &watch, path, IN_OPEN, on_opened, c);
-        (void) sd_event_source_disable_unref(guest_module_state(c)->running_publisher->watch);
-        guest_module_state(c)->running_publisher->watch = watch;
+        (void) sd_event_source_disable_unref(guest_domain_module_state(c)->running_publisher->watch);
+        guest_domain_module_state(c)->running_publisher->watch = watch;
 }
 
 /* --- publishing the shared volumes that are in use without a lease */
@@ -200,7 +200,7 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         GuestVolumeState state = { 0 };
 
         key = xasprintf("%ju %s", (uintmax_t) g->pid, n->volid);
-        state.is_held = sorted_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
+        state.is_held = sorted_has(&guest_domain_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
         /* A lease from before a reboot does not count, because other nodes take the reboot as proof that it is unused.
@@ -248,7 +248,7 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
 
 static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, struct storaged_error *err)
 {
-        RunningPublisher *p = guest_module_state(job_get_core(j))->running_publisher;
+        RunningPublisher *p = guest_domain_module_state(job_get_core(j))->running_publisher;
         AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
         const bool is_due = p->follow_usec > 0 && now_usec() >= p->follow_usec;
         const size_t n_followed = followed->n;
@@ -331,8 +331,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (!membership_is_quorate(c->members) || c->is_config_unknown)
                 return 0;
-        p = guest_module_state(c)->running_publisher =
-                guest_module_state(c)->running_publisher ?: calloc(1, sizeof(*p));
+        p = guest_domain_module_state(c)->running_publisher =
+                guest_domain_module_state(c)->running_publisher ?: calloc(1, sizeof(*p));
         if (!p)
                 return error_oom(err);
         watch_qemu(c);
@@ -365,8 +365,8 @@ static void on_event(Core *c, const BackgroundEvent *e)
         (void) e;
         if (c->is_stopping || !membership_is_cluster(c->members))
                 return;
-        if (guest_module_state(c)->running_publisher)
-                guest_module_state(c)->running_publisher->needs_full_check = true;
+        if (guest_domain_module_state(c)->running_publisher)
+                guest_domain_module_state(c)->running_publisher->needs_full_check = true;
         background_task_schedule(c, &publish_running_background_task, 0);
 }
 

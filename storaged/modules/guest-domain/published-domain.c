@@ -21,7 +21,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/ha-volumes.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-domain/module-state.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
@@ -404,7 +404,11 @@ static int is_needed_elsewhere(Job *j, const char *uuid, struct storaged_error *
         return nodes.n > 0 || strlist_has(&resources, uuid);
 }
 
-int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
+/*
+ * Gives up the record of a guest that this node no longer has. While another node defines the guest, the record stays
+ * without an owner, so that an outdated definition there is still refused.
+ */
+static int withdraw(Job *j, const char *uuid, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -429,6 +433,15 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
                 return job_record_remove(j, &domain_record_kind, uuid, lock, err);
         guest_record_release(record);
         return job_record_write(j, &domain_record_kind, uuid, record, lock, err);
+}
+
+int job_domains_follow_list(Job *j, const StrList *undefined, bool has_guests, struct storaged_error *err)
+{
+        VEC_EACH (uuid, undefined)
+                TRY(withdraw(j, *uuid, err));
+        if (has_guests)
+                background_task_schedule(job_get_core(j), &publish_domains_background_task, 0);
+        return 0;
 }
 
 /*
@@ -489,7 +502,7 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
 
 void publish_domains_end(Core *c)
 {
-        json_object_put(TAKE(guest_module_state(c)->published_domains));
+        json_object_put(TAKE(guest_domain_module_state(c)->published_domains));
 }
 
 typedef struct Round {
@@ -710,7 +723,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         AUTO(round_deinit)
-        Round round = { json_object_get(guest_module_state(c)->published_domains), json_object_new_object() };
+        Round round = { json_object_get(guest_domain_module_state(c)->published_domains), json_object_new_object() };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
 
@@ -722,8 +735,8 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
                 r = publish_one(j, &round, names.items[i], err);
         if (r < 0)
                 return r;
-        json_object_put(guest_module_state(c)->published_domains);
-        guest_module_state(c)->published_domains = TAKE(round.after);
+        json_object_put(guest_domain_module_state(c)->published_domains);
+        guest_domain_module_state(c)->published_domains = TAKE(round.after);
         if (names.n > 0)
                 background_task_schedule(c, &publish_domains_background_task,
                                          round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);

@@ -29,11 +29,8 @@ bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
 /* Adds the guest's UEFI variables and TPM state to its published record, and appends the paths of their files. */
 int job_domain_publish_firmware(Job *j, const HaOwnership *owner, const char *uuid, StrList *ret_paths,
                                 struct storaged_error *err);
-/*
- * Gives up the record of a guest that this node no longer has. While another node defines the guest, the record stays
- * without an owner, so that an outdated definition there is still refused.
- */
-int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
+/* The hook follow_definitions: gives up the records of the undefined guests, and has the others published. */
+int job_domains_follow_list(Job *j, const StrList *undefined, bool has_guests, struct storaged_error *err);
 /*
  * Restores the published firmware state of a guest that comes from another node, and the snapshots and checkpoints that
  * were published with this definition. Set `is_new` if the guest was just defined. It then lacks them even if this node

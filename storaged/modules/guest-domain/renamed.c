@@ -12,7 +12,7 @@
 #include "core/job/record.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "modules/guest-domain/switch.h"
 #include "wire/json-build.h"
 #include "wire/json-struct.h"

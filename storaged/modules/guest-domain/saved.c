@@ -6,7 +6,7 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "core/volume/state.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
 

@@ -7,7 +7,6 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/record-kinds.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

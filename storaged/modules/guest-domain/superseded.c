@@ -12,7 +12,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest-domain/incidents.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"

@@ -18,7 +18,7 @@
 #include "modules/guest-domain/outdated.h"
 #include "modules/guest-domain/status.h"
 #include "modules/guest-domain/incidents.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"

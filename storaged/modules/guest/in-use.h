@@ -79,9 +79,3 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err);
 /* Like job_check_boot_in_use(), but mounts and other processes don't count. */
 int job_check_guests_activate(Job *j, const char *storage, struct storaged_error *err);
-
-/*
- * The hook check_in_use (in-use-volume.c). The core calls the hook before it takes the operation's lock, and again
- * under the lock.
- */
-void check_in_use(VolumeJob *request);

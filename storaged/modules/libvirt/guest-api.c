@@ -13,7 +13,7 @@
 #include "modules/guest/migration.h"
 #include "modules/guest/places.h"
 #include "modules/guest-control/policy.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "modules/guest-control/resume.h"
 #include "modules/libvirt/command.h"
 #include "modules/libvirt/copy.h"

@@ -10,7 +10,7 @@ extern const Route lun_copy_routes[]; /* defined in lun-copy-api.c */
 
 const Module lun_copy_module = {
         .name = "lun-copy",
-        .needs = MODULE_NEEDS("guest", "move", "san"),
+        .needs = MODULE_NEEDS("guest", "guest-domain", "move", "san"),
         .routes = MODULE_ROUTES(lun_copy_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&lun_copy_devices_background_task, &freed_names_background_task),
         .records = lun_copy_record_kinds,

@@ -57,7 +57,7 @@ static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct 
 
 const Module migration_module = {
         .name = "migration",
-        .needs = MODULE_NEEDS("guest", "move"),
+        .needs = MODULE_NEEDS("guest", "guest-claim", "guest-control", "guest-domain", "move"),
         .routes = MODULE_ROUTES(migrate_routes, guest_migrate_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&migration_background_task, &autostart_background_task),
         .records = migration_record_kinds,

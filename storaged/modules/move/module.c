@@ -11,7 +11,7 @@ extern const Route next_id_routes[]; /* defined in next-id-api.c */
 
 const Module move_module = {
         .name = "move",
-        .needs = MODULE_NEEDS("guest", "thin"),
+        .needs = MODULE_NEEDS("guest", "guest-claim", "guest-control", "guest-domain", "thin"),
         .routes = MODULE_ROUTES(move_routes, next_id_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&move_reconcile_background_task, &lost_copy_background_task),
         .settlers = move_settlers,

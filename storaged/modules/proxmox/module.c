@@ -51,7 +51,7 @@ static const DoctorCheck doctor_checks[] = {
 
 const Module proxmox_module = {
         .name = "proxmox",
-        .needs = MODULE_NEEDS("fencing", "guest", "ha-state"),
+        .needs = MODULE_NEEDS("fencing", "guest", "guest-claim", "ha-state"),
         .routes = MODULE_ROUTES(manage_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&claim_idle_background_task, &pve_emergency_background_task,
                                                     &pve_plugin_background_task, &pve_settings_background_task),

@@ -86,7 +86,7 @@ static const DoctorCheck doctor_checks[] = {
 
 const Module san_module = {
         .name = "san",
-        .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
+        .needs = MODULE_NEEDS("fencing", "guest", "guest-control", "proxmox"),
         .routes = MODULE_ROUTES(lun_routes, vg_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&multipath_config_background_task, &recheck_background_task,
                                                     &lun_parked_background_task, &lun_outage_background_task,

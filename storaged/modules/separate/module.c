@@ -9,7 +9,7 @@ extern const Route separate_routes[]; /* separate-api.c */
 
 const Module separate_module = {
         .name = "separate",
-        .needs = MODULE_NEEDS("ceph", "fencing", "guest", "ha-state", "members", "move", "san"),
+        .needs = MODULE_NEEDS("ceph", "fencing", "guest", "guest-domain", "ha-state", "members", "move", "san"),
         .routes = MODULE_ROUTES(separate_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&separate_background_task),
         .records = separate_record_kinds,

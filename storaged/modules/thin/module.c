@@ -36,7 +36,7 @@ static const DoctorCheck doctor_checks[] = {
 
 const Module thin_module = {
         .name = "thin",
-        .needs = MODULE_NEEDS("fencing", "guest", "proxmox"),
+        .needs = MODULE_NEEDS("fencing", "guest", "guest-control", "guest-domain", "proxmox"),
         .routes = MODULE_ROUTES(thin_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&temp_extension_background_task, &thin_background_task,
                                                     &inflate_background_task),

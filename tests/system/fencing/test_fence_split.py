@@ -138,11 +138,18 @@ class TwoNodes(Split):
         wait_until(lambda: self.node_state("n2", on=n2)["state"] == "incomplete", "n2 learns that it is fenced", 60)
         self.assertEqual((self.writers(), Path(n1.root, "dev/watchdog").stat().st_size), (["n1"], 0))
 
+    def manage(self, storage):
+        """On a managed storage, storaged relies on the leases, and does not ask the missing node about its guests."""
+        record = Path(self.n1.pve, "priv/storaged/managed", storage)
+        record.parent.mkdir(parents=True, exist_ok=True)
+        record.touch()
+
     def test_a_lone_node_takes_no_new_lease_without_proof(self):
         n1, n2 = self.nodes
         Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
         run("install", "-D", "/bin/true", n1.root + "/etc/storaged/service-control")
         held = self.hold_volume(n1)
+        self.manage("plain")
         n1.d.add_dir("own", self.tmp + "/own", nodes="n1")
         disks = {n: n1.d.alloc("plain", vmid) for n, vmid in ((n1, 101), (n2, 102))}
         unused, local = n1.d.alloc("plain", 103), n1.d.alloc("own", 104)
@@ -180,6 +187,7 @@ class TwoNodes(Split):
     def test_after_a_clean_stop_the_survivor_takes_the_disks_of_a_node_unless_that_runs_0_6_0(self):
         n1, n2 = self.nodes
         self.hold_volume(n1)
+        self.manage("plain")
         disks = [n1.d.alloc("plain", vmid) for vmid in (101, 102)]
         for vmid, disk in enumerate(disks, 101):
             write_conf(n1.pve, vmid, f"scsi0: {disk}\n", node="n2")

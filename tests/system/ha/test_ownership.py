@@ -90,4 +90,4 @@ class FormerOwner(LibvirtCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(namespace=True)

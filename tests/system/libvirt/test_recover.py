@@ -186,7 +186,12 @@ class WithoutFence(LibvirtCase):
         self.n1.d.pvesm("add", "dir", "backups", "--path", backups, "--content", "backup", "--shared", "1")
         Path(self.n1.root, "var/lib/libvirt/images").mkdir()
         self.n1.d.pvesm("guest", "export", "web", export)
-        self.n3.virsh("define", export / "domain.xml")  # a test of the restore
+        restored = self.images / "restored"  # a test of the restore, on a copy of the disk
+        restored.mkdir()
+        for image in export.glob("*.qcow2"):
+            (restored / image.name).write_bytes(image.read_bytes())
+        Path(self.tmp, "restored.xml").write_text((export / "domain.xml").read_text().replace(str(export), str(restored)))
+        self.n3.virsh("define", Path(self.tmp, "restored.xml"))
         self.n3.virsh("start", "web")
         self.define(self.n3, "zebra", self.n3.d.path(self.n3.d.alloc("shared", 101, size="2M")))
         self.wait(lambda: len(list(self.copy.parent.glob("*.json"))) == 2, "n3 has published its guests")

@@ -24,14 +24,14 @@ static void a_fence_proves_nothing_without_its_module(void **state)
         assert_non_null(scratch_make(root));
         assert_int_equal(paths_init(&paths, root), 0);
         modules_register((const Module *const[]) { &core_module, NULL });
-        assert_int_equal(record_store_text(&paths, &fenced_record_kind, NULL, text, FENCE_NONE, NULL), 0);
+        assert_int_equal(record_store_text(&paths, &fenced_record_kind, NULL, text, &(Fence) { 0 }, NULL), 0);
         assert_int_equal(fenced_load(&paths, &without, NULL), 0);
         assert_false(fenced_is_proven(without, "n2", "st"));
 
         modules_register_all();
         assert_int_equal(fenced_load(&paths, &with, NULL), 0);
         assert_true(fenced_is_proven(with, "n2", "st"));
-        assert_int_equal(record_store_text(&paths, &fenced_record_kind, NULL, "{", FENCE_NONE, NULL), 0);
+        assert_int_equal(record_store_text(&paths, &fenced_record_kind, NULL, "{", &(Fence) { 0 }, NULL), 0);
         assert_int_equal(fenced_load(&paths, &damaged, NULL), -EBADMSG);
         paths_deinit(&paths);
         assert_int_equal(scratch_remove(root), 0);

@@ -14,7 +14,7 @@
 #include "modules/ceph/record-kinds.h"
 #include "modules/drain/record-kinds.h"
 #include "modules/fencing/record-kinds.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-control/record-kinds.h"
 #include "modules/members/record-kinds.h"
 #include "modules/modules.h"
 #include "modules/move/record-kinds.h"
@@ -75,7 +75,8 @@ static void a_record_that_could_not_be_read_again_is_not_stored(void **state)
 
         (void) state;
         assert_int_equal(unsetenv("STORAGED_ABORT_ON_BUG"), 0);
-        assert_int_equal(record_store(&paths, &drain_record_kind, "a", partial, &(Fence) { 0 }, NULL), -ENOTRECOVERABLE);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "a", partial, &(Fence) { 0 }, NULL),
+                         -ENOTRECOVERABLE);
         assert_int_equal(record_store(&paths, &drain_record_kind, "b", whole, &(Fence) { 0 }, NULL), -ENOTRECOVERABLE);
         assert_int_equal(record_exists(&paths, &drain_record_kind, "a"), 0);
         assert_int_equal(record_exists(&paths, &drain_record_kind, "b"), 0);
@@ -309,6 +310,7 @@ int main(void)
                 TEST(a_name_stays_in_its_directory),
                 TEST(a_list_has_damaged_records_but_no_temporary_files),
                 TEST(each_kind_is_told_from_all_others),
+                TEST(only_the_declared_writer_may_write),
                 TEST(each_kind_of_work_says_how_it_is_settled),
                 TEST(each_kind_of_work_is_described),
                 TEST(a_name_is_one_word_in_the_commands),

@@ -8,7 +8,7 @@
 
 #include "modules/guest/inventory.h"
 #include "modules/guest/migration.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-control/module-state.h"
 #include "modules/guest/name-conflict.h"
 #include "modules/guest-control/pauses.h"
 #include "modules/guest-control/policy.h"
@@ -144,7 +144,7 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
         assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0);
         pauses_forget(&c, &g);
         assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
-        guest_module_state(&c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
+        guest_control_module_state(&c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
         /* A problem is reported once resuming the guest has not helped for a while. */
         assert_int_equal(count_after_look(&c, &g, NULL, true), 1);
         g.state = NULL;
@@ -170,7 +170,7 @@ static bool look_with_writes(Core *c, Guest *g, uint64_t n_writes)
         pauses_note_progress(c, g, disk, &(DiskProgress) { n_writes, n_reads++, guest_is_stalled(g) });
         if (guest_is_stalled(g)) {
                 pauses_suspect_array(c, g, disk);
-                guest_module_state(c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
+                guest_control_module_state(c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
                 assert_int_equal(pauses_note(c, g, NULL, true), 0);
         }
         return pauses_exist(c);

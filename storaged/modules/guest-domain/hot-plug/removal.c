@@ -21,9 +21,9 @@
 #include "modules/guest-domain/status.h"
 #include "modules/guest-domain/hot-plug/unsafe.h"
 #include "modules/guest-domain/incidents.h"
-#include "modules/guest/module-state.h"
+#include "modules/guest-domain/module-state.h"
 #include "modules/guest/places.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 #include "wire/domain-xml.h"
 #include "wire/json-literal.h"
 
@@ -66,7 +66,7 @@ static const JsonField fields[] = {
 
 static Removal *find_removal(const Core *c, const char *name)
 {
-        Removal *x = guest_module_state(c)->removals;
+        Removal *x = guest_domain_module_state(c)->removals;
 
         while (x && !str_eq(x->name, name))
                 x = x->next;
@@ -75,7 +75,7 @@ static Removal *find_removal(const Core *c, const char *name)
 
 static void removal_free(void *data)
 {
-        Removal *x = data, **link = &guest_module_state(x->core)->removals;
+        Removal *x = data, **link = &guest_domain_module_state(x->core)->removals;
 
         while (*link != x)
                 link = &(*link)->next;
@@ -357,8 +357,8 @@ void removal_check_guest(Core *c, const char *name)
                 return;
         }
         x = xcalloc(1, sizeof(*x));
-        *x = (Removal) { guest_module_state(c)->removals, c, xstrdup(name) };
-        guest_module_state(c)->removals = x;
+        *x = (Removal) { guest_domain_module_state(c)->removals, c, xstrdup(name) };
+        guest_domain_module_state(c)->removals = x;
         if (record_load(&c->paths, &disk_removal_record_kind, name, &record, NULL) >= 0 && record)
                 (void) json_struct_read(fields, record, x, NULL);         /* a damaged record counts as missing */
         (void) background_task_add(c, &removal_background_task, name, x); /* fails only while storaged is ending */
@@ -366,7 +366,7 @@ void removal_check_guest(Core *c, const char *name)
 
 void removal_note_status(Core *c, const char *name)
 {
-        GuestModuleState *state = guest_module_state(c);
+        GuestDomainModuleState *state = guest_domain_module_state(c);
         AUTO(freep) char *status = domain_read_file(c, "run", name);
         AUTO(domain_disks_deinit) DomainDisks disks = { 0 };
         AUTO_JSON *now = NULL;
@@ -389,13 +389,13 @@ void removal_continue(Core *c, const char *name)
 
 void removal_forget(Core *c, const char *name)
 {
-        if (guest_module_state(c)->plugged_disks)
-                json_object_object_del(guest_module_state(c)->plugged_disks, name);
+        if (guest_domain_module_state(c)->plugged_disks)
+                json_object_object_del(guest_domain_module_state(c)->plugged_disks, name);
 }
 
 void removals_end(Core *c)
 {
-        json_object_put(TAKE(guest_module_state(c)->plugged_disks));
+        json_object_put(TAKE(guest_domain_module_state(c)->plugged_disks));
 }
 
 /* --- reports */
@@ -430,7 +430,7 @@ static void report_disk(Problems *list, const Removal *x, const UnsafeDisk *d, P
 
 void problems_of_removals(Problems *list)
 {
-        for (const Removal *x = guest_module_state(list->core)->removals; x; x = x->next) {
+        for (const Removal *x = guest_domain_module_state(list->core)->removals; x; x = x->next) {
                 const Problem p = { "GUEST_DISK_UNSAFE", SEVERITY_ERROR, .object = x->name,
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 

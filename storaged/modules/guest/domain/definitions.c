@@ -17,7 +17,6 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/agent.h"
-#include "modules/guest-domain/published-domain.h"
 #include "modules/guest/domain/published-list.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
@@ -244,7 +243,7 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
 /* Withdraws the published definitions of the guests that are in `old_rows`, but no longer in `rows`. */
 static int withdraw_undefined(Job *j, json_object *old_rows, json_object *rows, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList defined = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList defined = STRLIST_INIT, undefined = STRLIST_INIT;
 
         JSON_EACH (row, rows)
                 if (json_get_string(row, "uuid"))
@@ -254,9 +253,9 @@ static int withdraw_undefined(Job *j, json_object *old_rows, json_object *rows, 
                 const char *uuid = json_get_string(row, "uuid");
 
                 if (uuid && !sorted_has(&defined, uuid))
-                        TRY(job_domain_withdraw(j, uuid, err));
+                        strlist_append(&undefined, uuid);
         }
-        return 0;
+        return MODULES_CHECK(follow_definitions, j, &undefined, json_count_rows(rows) > 0, err);
 }
 
 static int replace_list(Job *j, json_object *rows, struct storaged_error *err)
@@ -267,13 +266,13 @@ static int replace_list(Job *j, json_object *rows, struct storaged_error *err)
 
         TRY(job_published_list_read(j, &old, err));
         TRY(withdraw_undefined(j, old.rows, rows, err));
-        if (json_count_rows(rows) > 0)
-                background_task_schedule(c, &publish_domains_background_task, 0);
         r = job_published_list_write(j, &old, rows, err);
         /* Other failures mean that the cluster directory does not work, which has its own alarm. */
         guest_module_state(c)->publish_error = r == -EFBIG || r == -ENOSPC ? r : 0;
         /* If several nodes undefine a guest at once, only the last one to write its list sees that none has it. */
-        return r < 0 ? r : withdraw_undefined(j, old.rows, rows, err);
+        if (r < 0 || json_count_rows(old.rows) <= json_count_rows(rows))
+                return r;
+        return withdraw_undefined(j, old.rows, rows, err);
 }
 
 static int publish(Job *j, void *data, struct storaged_error *err)

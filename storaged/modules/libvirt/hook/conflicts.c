@@ -15,7 +15,6 @@
 #include "core/volume/held.h"
 #include "core/volume/state.h"
 #include "modules/guest/domain/definitions.h"
-#include "modules/guest/record-kinds.h"
 #include "modules/move/move.h"
 #include "wire/command-name.h"
 #include "wire/traits.h"

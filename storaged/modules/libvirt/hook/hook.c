@@ -28,7 +28,6 @@
 #include "modules/guest-domain/unsaved.h"
 #include "modules/guest-domain/follow.h"
 #include "modules/guest/places.h"
-#include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha/agent.h"
 #include "modules/libvirt/arrival.h"

@@ -11,7 +11,7 @@
 #include "core/job/record.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/state.h"
-#include "modules/guest/record-kinds.h"
+#include "modules/guest-domain/record-kinds.h"
 
 static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict, const char *volid, const char *node,
                   struct storaged_error *err)
