@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <systemd/sd-id128.h>
 
 #include "base/clock.h"
 #include "base/macro.h"
@@ -26,6 +27,7 @@ typedef struct Edit {
         char node[GUEST_NODE_MAX];
         char *path, *text;
         size_t len;
+        const char *vmgenid; /* the guest's new generation ID, or NULL */
 } Edit;
 
 static void edit_deinit(Edit *e)
@@ -109,6 +111,8 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
                 r = apply(e, &e->pairs[i], err);
                 is_changed |= r > 0;
         }
+        if (r >= 0 && e->vmgenid)
+                is_changed |= guestconf_set_vmgenid(e->text, e->len, e->vmgenid);
         if (r < 0 || !is_changed)
                 return r;
         if (!str_eq(e->node, c->node))
@@ -124,6 +128,19 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
         if (r >= 0)
                 r = fs_write_atomic(e->path, e->text, e->len, 0640);
         return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), e->path, fs_strerror(r)) : 0;
+}
+
+int job_guest_renew_vmgenid(Job *j, const Guest *g, struct storaged_error *err)
+{
+        char text[SD_ID128_UUID_STRING_MAX];
+        AUTO(edit_deinit) Edit e = { .vmid = (unsigned) g->vmid, .vmgenid = text };
+        sd_id128_t id;
+        const int r = sd_id128_randomize(&id);
+
+        if (r < 0)
+                return error_set(err, r, MSG(CANNOT_CREATE_IDENTITY, "can't create an identity: %s"), strerror(-r));
+        (void) sd_id128_to_uuid_string(id, text);
+        return job_in_io_thread(j, rewrite, &e, err);
 }
 
 int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err)
@@ -164,6 +181,11 @@ int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_
         return r == -ESRCH ? 0 : r;
 }
 
+int job_guest_lock_definitions(Job *j, ClusterLock **ret, struct storaged_error *err)
+{
+        return job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, ret, err);
+}
+
 static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j));
@@ -176,8 +198,7 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
                 JSON_SET(row, J_STRING("from", pairs[i].from), J_STRING("to", pairs[i].to),
                          J_STRING("path", pairs[i].to_path), J_STRING("format", pairs[i].format));
         }
-        /* Take a lock, because libvirt only replaces whole definitions, so two moves would undo each other's change. */
-        TRY(job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err));
+        TRY(job_guest_lock_definitions(j, &lock, err));
         TRY(job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err));
         /* Publish the definition at once, or a failover would start the guest from the old volume. */
         return job_definition_publish(j, g->name ?: g->id, err);

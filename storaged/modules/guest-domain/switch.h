@@ -40,3 +40,7 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
  * libvirt's view of its guest (helpers/guest/libvirt/domain.h). *ret is untouched if the domain no longer exists.
  */
 int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_error *err);
+/* Locks this node's libvirt definitions. libvirt only replaces whole ones, so two changes would undo each other. */
+int job_guest_lock_definitions(Job *j, ClusterLock **ret, struct storaged_error *err);
+/* Gives a guest of Proxmox VE a new `vmgenid`, if it has one. The caller has job_guest_lock(). */
+int job_guest_renew_vmgenid(Job *j, const Guest *g, struct storaged_error *err);

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "core/volume/records.h"
 #include "core/volume/volume.h"
+#include "modules/guest-domain/go-back.h"
 #include "modules/guest-domain/saved.h"
 #include "modules/guest/guest.h"
 #include "modules/guest-domain/switch.h"
@@ -71,6 +72,7 @@ static int switch_disks(Job *j, const Guest *g, json_object *rows, struct storag
         }
         if (fault_point("lun-copy.switching") < 0)
                 return error_set(err, -EIO, "the restore failed at a fault point");
+        TRY(job_guest_go_back(j, g, NULL, err));
         TRY(job_guest_switch_locked(j, g, pairs, n, err));
         for (size_t i = 0; i < n; i++) {
                 job_log(j, "guest %s now uses '%s'; the old volume '%s' is kept", g->id, pairs[i].to, pairs[i].from);

@@ -137,6 +137,8 @@ int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storage
 /* --- rollback.c: rolling a guest's disks back to a snapshot */
 /* Rolls all disks back. The disks must have their operation locks, and must have passed their checks. */
 int rollback_run(Job *j, Change *c, struct storaged_error *err);
+/* Keeps the guest from starting until its disks are rolled back. After a crash, the rollback must be repeated. */
+int rollback_bar_start(Job *j, Change *c, struct storaged_error *err);
 
 /* --- reconcile.c: finishing a change after success, a failure or a crash */
 /* Frees the layers that were replaced, and the spare space of the snapshot `image`. A failure is only logged. */

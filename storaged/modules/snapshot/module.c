@@ -10,7 +10,7 @@ extern const Route snapshot_routes[]; /* defined in snapshot-api.c */
 
 const Module snapshot_module = {
         .name = "snapshot",
-        .needs = MODULE_NEEDS("guest", "guest-control", "guest-domain", "thin"),
+        .needs = MODULE_NEEDS("guest", "guest-control", "guest-domain", "guest-record", "thin"),
         .routes = MODULE_ROUTES(snapshot_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&snapshot_background_task, &rollback_background_task,
                                                     &merge_background_task),

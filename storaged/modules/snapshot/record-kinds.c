@@ -23,7 +23,20 @@ const RecordKind snapshot_record_kind = {
         SETTLED(ON_RETURN, "The node cleans up. A guest that is recovered meanwhile starts on its newest images."),
 };
 
+const RecordKind snapshot_firmware_record_kind = {
+        .path = OURS "snapshot-firmware/*.json",
+        ABOUT("0.7.0", "The UEFI variables and TPM state of a libvirt guest's snapshot, named UUID@SNAPSHOT. Written "
+                       "before the snapshot is taken."),
+        .decision = "0230",
+        .writer = WRITER_ANY_NODE,
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .remedy = "remove it, and a rollback leaves the guest's UEFI variables and TPM state as they are",
+};
+
 const RecordKind *const snapshot_record_kinds[] = {
         &snapshot_record_kind,
+        &snapshot_firmware_record_kind,
         NULL,
 };

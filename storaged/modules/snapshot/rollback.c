@@ -114,12 +114,12 @@ static bool seal_disks(Job *j, Change *c)
         return true;
 }
 
-static int store_states(Job *j, Change *c, struct storaged_error *err)
+static int store_states(Job *j, Change *c, bool is_resumable, struct storaged_error *err)
 {
         const ChangeDisk *end = &c->disks.items[c->disks.n - 1];
         AUTO(freep) char *last = NULL;
 
-        if (seal_disks(j, c))
+        if (is_resumable && seal_disks(j, c))
                 last = xasprintf("%s:%s", end->storage, end->volname);
         CHANGE_EACH_DISK (d, c) {
                 AUTO(freep) char *volid = xasprintf("%s:%s", d->storage, d->volname);
@@ -138,9 +138,14 @@ static int store_states(Job *j, Change *c, struct storaged_error *err)
         return 0;
 }
 
+int rollback_bar_start(Job *j, Change *c, struct storaged_error *err)
+{
+        return store_states(j, c, false, err);
+}
+
 static int roll_disks_back(Job *j, Change *c, struct storaged_error *err)
 {
-        TRY(store_states(j, c, err));
+        TRY(store_states(j, c, true, err));
         CHANGE_EACH_DISK (d, c) {
                 assert(d->op_lock);
                 TRY(call_disk(j, c, d, VOLUME_ROLLBACK, err));

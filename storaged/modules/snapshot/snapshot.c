@@ -4,7 +4,9 @@
 
 #include "base/shell.h"
 #include "base/try.h"
+#include "modules/guest-domain/go-back.h"
 #include "modules/snapshot/change.h"
+#include "modules/snapshot/firmware.h"
 
 #include "base/alloc.h"
 #include "core/volume/removal.h"
@@ -300,10 +302,21 @@ static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_er
 
 static int roll_back(Job *j, Command *c, struct storaged_error *err)
 {
+        AUTO_JSON *firmware = NULL;
+
         TRY(change_lock_volumes(job_get_core(j), c->change, err));
         TRY(check_disks(j, c, VOLUME_CHECK_ROLLBACK, err));
+        if (c->request.guest)
+                TRY(job_snapshot_firmware_load(j, c->found, json_find_row(c->rows, "name", c->request.name), &firmware,
+                                               err));
         job_undo(j);
-        return c->disk_refs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
+        /* The guest must not start with the snapshot's firmware state on its present disks. */
+        if (firmware)
+                TRY(rollback_bar_start(j, c->change, err));
+        TRY(job_guest_go_back(j, c->found, firmware, err));
+        if (firmware || c->disk_refs.n > 1)
+                return rollback_run(j, c->change, err);
+        return call_disk(j, c, 0, VOLUME_ROLLBACK, err);
 }
 
 /* Takes the snapshot of one disk after another. *n_taken counts the disks that have got the snapshot. */
@@ -401,20 +414,6 @@ static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
         return r;
 }
 
-/* Warns that a snapshot lacks the UEFI variables and the TPM state, which libvirt keeps outside the guest's disks. */
-static void warn_of_firmware(Job *j, const Command *c)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(domain_deinit) Domain d = { 0 };
-
-        if (c->found->owner == GUEST_LIBVIRT && job_domain_read(j, c->found->name, &d, &ignored) >= 0 &&
-            domain_has_firmware_state(d.xml ?: ""))
-                job_log(j,
-                        "warning: a snapshot has only the disks of guest %s: a rollback leaves its UEFI variables and "
-                        "TPM state as they are, so keep the recovery keys of encrypted disks at hand",
-                        c->found->id);
-}
-
 /*
  * Takes the lock that a removal from several disks keeps until its end. That removal has an operation lock only on the
  * disk that it is working on, so that the guest can start. Another command could therefore lock the next disk, and stop
@@ -442,15 +441,18 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
         TRY(lock_against_removal(j, c, &lock, err));
         if (c->request.action != SNAPSHOT_REMOVE || c->disk_refs.n == 1)
                 lock = cluster_lock_release(lock);
-        if (c->request.guest && c->request.action != SNAPSHOT_REMOVE)
-                warn_of_firmware(j, c);
+        if (c->request.guest && c->request.action == SNAPSHOT_ADD)
+                TRY(job_snapshot_firmware_save(j, c->found, c->request.name, c->rows, err));
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->disk_refs.items[0]))
                 return in_place_add(j, TAKE(c->change), err);
         if (c->request.action == SNAPSHOT_ADD)
                 return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
-        return remove_from_all(j, c, err);
+        TRY(remove_from_all(j, c, err));
+        if (c->request.guest)
+                job_snapshot_firmware_remove(j, c->found, c->request.name);
+        return 0;
 }
 
 static int run(Job *j, Command *c, json_object **ret, struct storaged_error *err)

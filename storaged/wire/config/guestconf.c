@@ -619,3 +619,28 @@ int guestconf_make_editable(char **text, size_t *len)
         *len = file.len;
         return 0;
 }
+
+bool guestconf_set_vmgenid(char *text, size_t len, const char *uuid)
+{
+        static const char key[] = "vmgenid:";
+        const size_t uuid_len = strlen(uuid);
+        const char *end = text + len;
+
+        for (char *line = text; line && line < end && *line != '[';) {
+                char *next = memchr(line, '\n', (size_t) (end - line));
+                const char *line_end = next ?: end;
+
+                if ((size_t) (line_end - line) >= strlen(key) + uuid_len && memcmp(line, key, strlen(key)) == 0) {
+                        char *value = line + strlen(key);
+
+                        while (value + uuid_len < line_end && (*value == ' ' || *value == '\t'))
+                                value++;
+                        if (value[8] != '-') /* "0" turns the device off */
+                                return false;
+                        memcpy(value, uuid, uuid_len);
+                        return true;
+                }
+                line = next ? next + 1 : NULL;
+        }
+        return false;
+}

@@ -49,3 +49,8 @@ typedef struct GuestconfChange {
 
 /* Appends the text with that change. All other bytes stay as they are. 0 or -ENOMEM. */
 int guestconf_replace(const char *text, size_t len, const GuestconfChange *change, StrBuf *ret);
+/*
+ * Overwrites the generation ID of the current configuration with `uuid`. Returns false if the guest has none. Those of
+ * its snapshots stay.
+ */
+bool guestconf_set_vmgenid(char *text, size_t len, const char *uuid);

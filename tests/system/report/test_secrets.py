@@ -58,7 +58,7 @@ OMITTED_RECORDS = {
     "it may have copies of configuration files or keys": paths(
         "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
     "it has a guest's definition, or parts of it": paths(
-        "storaged/ha/guests/*.xml storaged/ha/links/*.json storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
+        "storaged/ha/guests/*.xml storaged/ha/links/*.json storaged/snapshot-firmware/*.json storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
         "ha-definitions/* known-disks/*.json migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json "
         "unsaved-guest-runs/*.json"),
     "another file of the report shows its state": paths(

@@ -118,6 +118,12 @@ static inline int host_fake_stream_receive(void *handle, struct storaged_stream 
         return transfer_receive(&((HostFake *) handle)->transfer, stream, disk, err);
 }
 
+static inline int host_fake_lock(void *handle, bool is_wanted, struct storaged_error *err)
+{
+        (void) handle, (void) is_wanted, (void) err;
+        return 0;
+}
+
 static inline int host_fake_may_commit(void *handle, struct storaged_error *err)
 {
         (void) handle, (void) err;
@@ -135,6 +141,7 @@ static inline void host_fake_init(HostFake *h, const char *node)
                                   .progress = host_fake_progress,
                                   .proc_run = host_fake_proc_run,
                                   .fault = host_fake_fault,
+                                  .lock = host_fake_lock,
                                   .may_commit = host_fake_may_commit,
                                   .parse_volname = host_fake_parse,
                                   .next_disk_name = host_fake_next,

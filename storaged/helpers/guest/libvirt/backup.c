@@ -132,7 +132,6 @@ static void separate_from_original(xmlNode *domain, const char *uuid)
 {
         xmlNode *devices = xml_child(domain, "devices");
 
-        xmlNodeSetContent(xml_child(domain, "genid"), NULL);
         xml_remove(xml_child(domain, "hwuuid"));
         CHILD_EACH(sysinfo, domain, "sysinfo")
         CHILD_EACH(entry, xml_child(sysinfo, "system"), "entry")
@@ -158,6 +157,7 @@ static void set_identity(xmlNode *domain, json_object *args, json_object **ret)
                 separate_from_original(domain, uuid);
                 *ret = host_resources_separate(domain->doc);
         }
+        definition_renew_generation_id(domain);
         set_text(xml_child(domain, "name"), json_get_string(args, "name") ?: "");
         set_text(xml_child(domain, "uuid"), uuid);
 }

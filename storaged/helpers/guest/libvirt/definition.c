@@ -98,3 +98,8 @@ int definition_check_once(virConnect *connection, json_object *args, json_object
         JSON_SET(answer, J_STRING("accepted", token));
         return 0;
 }
+
+void definition_renew_generation_id(xmlNode *domain)
+{
+        xmlNodeSetContent(xml_child(domain, "genid"), NULL);
+}

@@ -17,3 +17,5 @@ int definition_check(virConnect *connection, const char *xml, struct storaged_er
  * same definition by the same libvirt and QEMU. Sets "accepted" in `answer`.
  */
 int definition_check_once(virConnect *connection, json_object *args, json_object *answer, struct storaged_error *err);
+/* Empties <genid>, so that libvirt gives a guest that is defined from this a new VM generation ID. */
+void definition_renew_generation_id(xmlNode *domain);

@@ -15,6 +15,7 @@
 #include "base/try.h"
 #include "base/vec.h"
 #include "helpers/guest/libvirt/control.h"
+#include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/grant.h"
 #include "wire/domain-xml.h"
@@ -149,6 +150,7 @@ static int create_files(const Export *x)
                         TRY(add_disk(x, disk));
                 else if (str_eq(xml_get(disk, "device"), "cdrom") && xml_get(xml_child(disk, "source"), "file"))
                         alloc_check(xml_set(xml_child(disk, "source"), "startupPolicy", "optional"));
+        definition_renew_generation_id(xmlDocGetRootElement(doc));
         TRY(add_firmware(x, doc));
         text = xml_to_text(doc);
         return text ? add_file(x, EXPORT_DEFINITION, text, strlen(text)) : -ENOMEM;
