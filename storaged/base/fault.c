@@ -6,10 +6,13 @@
 #include "base/fault.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FAULTS_MAX 16
 
@@ -65,6 +68,18 @@ static int fault_act(const char *action)
         return 0;
 }
 
+/* Tells the test that the rule has taken effect. A failure only makes that test fail. */
+static void note_fired(const Fault *f)
+{
+        const char *path = getenv("STORAGED_FAULTS_FIRED");
+        const int fd = path ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC) : -EBADF;
+
+        if (fd < 0)
+                return;
+        (void) dprintf(fd, "%.*s\n", (int) f->name_len, f->name);
+        (void) close(fd);
+}
+
 int fault_point(const char *name)
 {
         if (!is_read)
@@ -75,8 +90,10 @@ int fault_point(const char *name)
                 if (!fault_matches(f, name))
                         continue;
                 f->seen++;
-                if (f->at == 0 || f->at == f->seen)
-                        return fault_act(f->action);
+                if (f->at != 0 && f->at != f->seen)
+                        continue;
+                note_fired(f);
+                return fault_act(f->action);
         }
         return 0;
 }

@@ -20,6 +20,7 @@ HA_MARGIN = 8  # seconds in which Corosync drops a node, and HA starts a guest a
 ALARM_SECONDS = 150  # until an alarm names an HA guest that is down; --scale does not shorten that
 ALIVE = ("others-start", "start-waits", "site-changes", "reports", "fails-over", "keeps-running", "starts-again",
          "quorum", "no-hang", "no-reset", "nothing-left")
+GUEST_RUNS = ("fails-over", "starts-again")
 UNFINISHED = ("/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots "
               "/var/lib/storaged/guest-backups /var/lib/storaged/guest-restores")
 
@@ -292,6 +293,20 @@ def guest_runs_or_alarm_explains(w):
         wait_until(is_settled, "a failover or an alarm", w.patience + ALARM_SECONDS, 2)
     except AssertionError as e:
         raise Violation("fails-over", str(e)) from None
+
+
+def may_wait_with_alarm(w):
+    """After two independent faults, a guest may wait for the administrator, but not in silence."""
+    def is_named():
+        rows = (json.loads(w.peek(n, "pvesm alarm list --output-format json") or "[]") for n in w.site.nodes if w.site.is_on(n))
+        return any(w.guest.name in row["id"] + row["summary"] for of_node in rows for row in of_node)
+
+    if not w.had_two_faults:
+        return False
+    try:
+        return wait_until(is_named, "an alarm names the guest", ALARM_SECONDS, 2)
+    except AssertionError:
+        return False
 
 
 def ha_has_time_to_err(w):

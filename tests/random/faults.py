@@ -63,6 +63,7 @@ def sicken(w, step, name, cure):
     w.n_faults += 1
     w.ailments.setdefault(n, {})[name] = lambda: cure(n)
     w.had_two_sick |= w.has_two_sick
+    w.had_two_faults |= len(w.ailments[n]) > 1
     return n
 
 

@@ -164,6 +164,36 @@ def migrate(w, step, hold):
     w.guest.migrate(w.next_host(w.guest.home), hold.halfway, hold.options)
 
 
+@verb(stopped, unsaved, quiet, lambda w, step: "namesake" not in w.history.options, owners=LIBVIRT, points=("guest.record.", "ha.rename."))
+def domrename(w, step, hold):
+    """Gives the stopped guest another name with virsh, and then its own again."""
+    def rename(name):
+        w.guest.virsh("domrename", name)
+        w.guest.domain = name
+        folder = "ha/links" if w.guest.has_ha else "domains"
+        w.wait_for(w.guest.home, f"grep -q '\"name\": *\"{name}\"' /etc/pve/priv/storaged/{folder}/*.json", "site-changes", f"the cluster knows {name}")
+
+    try:
+        rename("renamed")
+    finally:
+        if w.guest.domain != w.guest.name:
+            w.eventually(rename, w.guest.name)
+
+
+@verb(running, unlocked, with_ha, quiet, lambda w, step: not w.has_local_disk(), owners=LIBVIRT, points=("guest.record.",))
+def ignored(w, step, hold):
+    """HA leaves the guest alone while it migrates by hand, and then finds it on its new node."""
+    def set_state(state):
+        w.sh(w.healthy(), f"ha-manager set {w.guest.resource} --state {state}")
+
+    set_state("ignored")
+    try:
+        w.wait_for(w.guest.home, "grep -q released /etc/pve/priv/storaged/ha/guests/*.json", "site-changes", "HA has let go")
+        w.guest.migrate(w.next_host(w.guest.home), hold.halfway, "")
+    finally:
+        w.eventually(set_state, "started")
+
+
 @verb(running, unlocked, without_ha, has_local_disk, owners=LIBVIRT, hold=ByManager, points=("ticket.", "migration."),
       is_atomic=True, weight=0)
 def migrate_local(w, step, hold):

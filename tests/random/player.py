@@ -51,7 +51,8 @@ class Player:
         try:
             self.play_steps(limit)
         except Violation as e:
-            if not w.had_two_sick or e.check not in checks.ALIVE:
+            is_excused = w.had_two_sick and e.check in checks.ALIVE
+            if not is_excused and not (e.check in checks.GUEST_RUNS and checks.may_wait_with_alarm(w)):
                 raise
             self.outage = str(e)
             self.finish_after_outage()

@@ -176,7 +176,7 @@ class Findings(unittest.TestCase):
             player = Player(overlap=1)
             player.play_steps, player.finish_after_outage = mock.Mock(side_effect=Violation(check, "")), mock.Mock()
             with contextlib.suppress(Violation):
-                player.play(types.SimpleNamespace(had_two_sick=had_two_sick), None)
+                player.play(types.SimpleNamespace(had_two_sick=had_two_sick, had_two_faults=False), None)
             return player.finish_after_outage.called
 
         self.assertTrue(is_excused("starts-again", True))

@@ -72,6 +72,7 @@ class World(Cluster):
         self.tool, self.n_rollbacks = TOOLS[history.owner](self), 0
         self.held = self.held_on = None  # the step that is held half-way, and its node
         self.ailments = {}  # sick node -> name of a fault -> the function that ends it
+        self.had_two_faults = False  # on one node at one time; from then on, the guest may wait with an alarm
         self.had_two_sick = False  # from then on, only safety is promised
         self.n_faults, self.were_sick = 0, set()
         self.inflated = set()  # volumes that need not stay thin

@@ -34,6 +34,7 @@ import traceback
 import unittest
 import urllib.parse
 
+from tests.lib.base.armed import ARMED
 from tests.lib.base.yardstick import OnTime
 
 REPO = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
@@ -234,6 +235,8 @@ class Daemon:
             wrapper = [*wrapper, *as_unit("storaged")]
         os.makedirs(root, exist_ok=True)
         self.notify_path = tempfile.mktemp(prefix="notify-", dir=root)
+        if self.env.get("STORAGED_FAULTS") and self.build == BUILD:
+            self.env |= ARMED.arm(root, self.env["STORAGED_FAULTS"])
         self.notify = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.notify.bind(self.notify_path)
         with open(self.log_path, "ab") as log:
@@ -654,12 +657,17 @@ class StoryResult(unittest.TestResult):
 
     def startTest(self, test):
         super().startTest(test)
+        ARMED.take_unfired()
         self.begun, self.bad, self.told = time.monotonic(), False, False
 
     def tell(self, text):
         print(text, flush=True)
 
     def addSuccess(self, test):
+        """A test that tries points which its operation may not pass sets `may_miss_faults`."""
+        if (unfired := ARMED.take_unfired()) and not getattr(test, "may_miss_faults", False):
+            self.addFailure(test, (AssertionError, AssertionError(f"armed fault points that never fired: {' '.join(unfired)}"), None))
+            return
         self.passed += 1
         self.tell(f"ok    {self.name(test)} ({time.monotonic() - self.begun:.2f} s)")
 

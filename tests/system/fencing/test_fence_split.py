@@ -199,7 +199,7 @@ class TwoNodes(Split):
             wait_until(lambda n=n: n.online() == [n.name] and n.quorate() and n.is_writable(), f"{n.name} has a quorum of its own", 60)
         self.denied("`pvecm expected 1`", "activate", disks[0], on=n2)
         n1.d.pvesm("activate", disks[0])
-        record = Path(n1.pve, "priv/storaged/fencing/nodes/n2.json")
+        record = Path(n1.pve, "priv/storaged/fencing/node-n2.json")
         record.write_text(json.dumps(json.loads(record.read_text()) | {"release": "0.6.0"}))
         n1.d.stop()
         n1.start(*self.arguments)

@@ -44,7 +44,8 @@ class FormerOwner(LibvirtCase):
         wait_until(self.n1.is_writable, "n1 is back", 60)
         os.kill(self.n1.d.pid, signal.SIGCONT)
         # n1 has one job for the guest at a time, so the job that hung has ended when the next one removes the definition.
-        self.wait(lambda: not self.n1.has("web") and not self.n1.has("store"), "n1 has given the guest up")
+        # If its watchdog was armed, it reboots instead.
+        self.wait(lambda: "and rebooting" in self.n1.d.log or not (self.n1.has("web") or self.n1.has("store")), "n1 has given the guest up")
 
     def check_edit(self, point):
         self.add()

@@ -167,10 +167,10 @@ class InPlace(WithLibvirt, DaemonTest):
         self.d.pvesm("add", "dir", "chain", "--path", self.tmp + "/chain", "--content", "images", "--snapshot-as-volume-chain", "1")
         volid = self.d.alloc("chain", 200, format="qcow2")
         folder = pathlib.Path(self.d.path(volid)).parent
-        for name in "abc":
+        for name in "aa", "bb", "cc":
             self.d.pvesm("snapshot", "add", volid, name)
         self.assertEqual(modes(), [0, 0, 0])
-        for name in "abc":
+        for name in "aa", "bb", "cc":
             self.d.pvesm("snapshot", "remove", volid, name)
             self.assertNotIn(0o200, modes())
         self.assertTrue(os.stat(self.d.path(volid)).st_mode & 0o200)

@@ -209,6 +209,10 @@ class Libvirt(ClusterTest):
             self.virsh(n2, "create", self.domain)
             self.virsh(n2, "destroy", "web")
 
+    def wait_for_record(self, text):
+        folder = pathlib.Path(self.shared, "priv/storaged/domains")
+        wait_until(lambda: any(text in path.read_text() for path in folder.glob("*.json")), f"the guest's record has {text}")
+
     def test_nobody_writes_below_an_overlay(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)
@@ -218,7 +222,8 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "destroy", "web")
         records = pathlib.Path(self.shared, "priv/storaged")
         wait_until(lambda: "backing" in (records / "definitions/n1.json").read_text(), "the overlay is published")
-        self.assertIn("with newer data", self.virsh(n2, "create", self.domain, check=False).err)
+        self.wait_for_record("overlay.qcow2")
+        self.assertIn("this definition is outdated", self.virsh(n2, "create", self.domain, check=False).err)
         self.virsh(n2, "create", self.variant(n2, "other", path))
         self.assertIn("guest other on node 'n2' is writing", self.virsh(n1, "start", "web", check=False).err)
         self.virsh(n2, "destroy", "other")
@@ -245,7 +250,7 @@ class Libvirt(ClusterTest):
             self.virsh(n1, *write)
             self.virsh(n1, "destroy", "web")
             wait_until(lambda: "backing" not in record.read_text(), "the merge is published")
-            self.assertIn("with newer data", self.virsh(n2, "create", refused, check=False).err, merge)
+            self.assertIn("this definition is outdated", self.virsh(n2, "create", refused, check=False).err, merge)
         self.virsh(n2, "create", self.variant(n2, "web", path.replace(".raw", ".b"), ("'raw'", "'qcow2'")))
 
     def test_a_disk_is_shareable_only_if_both_guests_say_so(self):

@@ -186,7 +186,7 @@ class WithoutFence(LibvirtCase):
         self.n1.d.pvesm("add", "dir", "backups", "--path", backups, "--content", "backup", "--shared", "1")
         Path(self.n1.root, "var/lib/libvirt/images").mkdir()
         self.n1.d.pvesm("guest", "export", "web", export)
-        restored = self.images / "restored"  # a test of the restore, on a copy of the disk
+        restored = Path(self.tmp, "restored")  # a test of the restore, on a copy of the disk
         restored.mkdir()
         for image in export.glob("*.qcow2"):
             (restored / image.name).write_bytes(image.read_bytes())

@@ -509,8 +509,12 @@ static int admit_start(Job *j, Hook *h, struct storaged_error *err)
         TRY(activate_or_undo(j, h, err));
         TRY(await_readers(j, h, err));
         TRY(job_definition_check_headers(j, &h->definition, err));
-        /* The target of a migration takes the record once the guest runs there. */
-        return h->migration.name || is_announced(h) ? 0 : job_copy_take_for_start(j, &copy, err);
+        if (!h->migration.name && !is_announced(h))
+                return job_copy_take_for_start(j, &copy, err);
+        /* A migration brings a new definition along. This node takes the record once the guest runs here. */
+        if (domain_query(h->core, "etc", h->event.name).inode == 0)
+                copy_forget(h->core, h->event.uuid);
+        return 0;
 }
 
 static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
