@@ -146,7 +146,7 @@ const RecordKind storage_aliases_record_kind = {
 const RecordKind managed_record_kind = {
         .path = OURS "managed/*",
         ABOUT("0.3.0", "Says that a storage is managed. Only the file's existence counts."),
-        .writer = WRITER_LOCK_HOLDER,
+        .writer = WRITER_ANY_NODE,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
         .restore = RESTORE_WITH_STORAGE,

@@ -185,6 +185,19 @@ int job_copy_check_start(Job *j, const Copy *copy, bool is_arriving, struct stor
         return 0;
 }
 
+int job_copy_check_domain(Job *j, const char *name, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *xml = domain_read_file(c, "etc", name);
+        char uuid[DOMAIN_UUID_SIZE];
+
+        domain_xml_read_uuid(xml, uuid);
+        if (!uuid[0])
+                return 0;
+        return job_copy_check_start(
+                j, &(Copy) { uuid, name, xml, .is_running = domain_query(c, "run", name).inode != 0 }, false, err);
+}
+
 static int take(Job *j, const Copy *copy, json_object *seen, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -200,12 +213,18 @@ int job_copy_take_for_start(Job *j, const Copy *copy, struct storaged_error *err
 {
         const Core *c = job_get_core(j);
         AUTO_JSON *record = try_reading(j, copy);
+        const bool is_persistent = domain_query(c, "etc", copy->name).inode != 0;
         int r = TRY(admit(j, copy, record, false, err));
 
-        if (r != COPY_CURRENT || !record || !membership_is_quorate(c->members))
+        if (r != COPY_CURRENT || !record)
+                return 0;
+        /* The guest may get a snapshot before the publisher has seen this definition. */
+        if (guest_record_has_same_disks(copy->xml, json_get_string(record, "xml")) && is_persistent)
+                copy_remember(c, copy->uuid, record);
+        if (!membership_is_quorate(c->members))
                 return 0;
         /* A transient guest is never published, so its record would keep an owner that does not maintain it. */
-        if (str_eq(guest_record_get_owner(record), c->node) || domain_query(c, "etc", copy->name).inode == 0)
+        if (str_eq(guest_record_get_owner(record), c->node) || !is_persistent)
                 return 0;
         r = take(j, copy, record, err);
         if (r >= 0 || r == -ESTALE)

@@ -29,3 +29,5 @@ int job_copy_take_for_start(Job *j, const Copy *copy, struct storaged_error *err
 /* Remembers that this node's definition has the disks of `record`. */
 void copy_remember(const Core *c, const char *uuid, json_object *record);
 void copy_forget(const Core *c, const char *uuid);
+/* Like job_copy_check_start(), for the stored definition of a domain that is about to replace the record. */
+int job_copy_check_domain(Job *j, const char *name, struct storaged_error *err);

@@ -11,7 +11,7 @@
 #include "modules/guest/domain/domain.h"
 #include "wire/json-literal.h"
 
-#define READ_ATTEMPTS 5
+#define ATTEMPTS 5
 
 int job_guest_read_firmware(Job *j, const Guest *g, json_object **ret, struct storaged_error *err)
 {
@@ -27,7 +27,7 @@ int job_guest_read_firmware(Job *j, const Guest *g, json_object **ret, struct st
         args = JSON_OBJECT(J_STRING("xml", d.xml), J_BOOL01("may-reset", true));
         /* -EAGAIN means that the running guest is writing the files. */
         for (int i = 1; (r = job_domain_call(j, "read-firmware", NULL, args, &answer, err)) == -EAGAIN; i++)
-                TRY(i < READ_ATTEMPTS ? job_sleep(j, USEC_PER_SEC / 5, err) : r);
+                TRY(i < ATTEMPTS ? job_sleep(j, USEC_PER_SEC / 5, err) : r);
         TRY(r);
         *ret = json_object_get(json_get(answer, "firmware"));
         return 1;
@@ -64,6 +64,7 @@ static int replace_firmware(Job *j, const Guest *g, json_object *firmware, struc
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *args = NULL;
+        int r;
 
         TRY(job_domain_read(j, g->name, &d, err));
         args = JSON_OBJECT(J_STRING("xml", d.xml), J_BOOL01("replace", true),
@@ -72,7 +73,10 @@ static int replace_firmware(Job *j, const Guest *g, json_object *firmware, struc
         /* Another node may finish the rollback of the disks, and then starts the guest with the published state. */
         if (!membership_is_quorate(job_get_core(j)->members))
                 return 0;
-        return job_domain_publish_firmware(j, NULL, d.uuid, &paths, err);
+        /* -EBUSY means that this node has just published the new definition. */
+        for (int i = 1; (r = job_domain_publish_firmware(j, NULL, d.uuid, &paths, err)) == -EBUSY; i++)
+                TRY(i < ATTEMPTS ? job_sleep(j, USEC_PER_SEC / 5, err) : r);
+        return r;
 }
 
 int job_guest_go_back(Job *j, const Guest *g, json_object *firmware, struct storaged_error *err)

@@ -17,6 +17,7 @@
 #include "core/job/record.h"
 #include "core/storage/storage.h"
 #include "core/volume/operation-lock.h"
+#include "modules/guest-domain/copy.h"
 #include "modules/guest-domain/outdated.h"
 #include "modules/guest-domain/published-domain.h"
 #include "modules/guest-domain/incidents.h"
@@ -668,6 +669,8 @@ static int sync_if_owner(Job *j, const char *id, const char *name, bool is_autho
                 return 0;
         if (!is_authority || TRY(is_leftover(j, id, name, err)) > 0)
                 TRY(adopt_copy(j, &owner, name, err));
+        else
+                TRY(job_copy_check_domain(j, name, err));
         TRY(publish(j, &owner, name, err));
         return 1;
 }

@@ -55,17 +55,20 @@ static bool applies(const Core *c, json_object *note)
  * Returns 1 if another node still defines the guest that was recovered from this node, and 0 if that recovery was
  * undone. Returns -EAGAIN if it is too early to tell.
  */
-static int has_successor(Job *j, json_object *note, struct storaged_error *err)
+static int has_successor(Job *j, json_object *note, json_object *record, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        const bool is_unfinished =
+                json_get(record, "superseded") && str_eq(json_get_string(record, "node"), job_get_core(j)->node);
 
         for (const Member *m = members; m < members + n; m++)
                 if (!m->is_local)
                         strlist_append(&nodes, m->name);
         TRY(job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err));
-        if (nodes.n > 0)
+        /* A recovery ends by publishing the guest. So one that has left our definition in the record has failed. */
+        if (nodes.n > 0 && !is_unfinished)
                 return 1;
         if (json_get_uint(note, "time", 0) + PUBLISH_S > clock_usec(CLOCK_REALTIME) / USEC_PER_SEC)
                 return error_set(err, -EAGAIN, "%s", strerror(EAGAIN));
@@ -98,7 +101,7 @@ int job_superseded_applies(Job *j, const char *uuid, json_object *record, struct
         AUTO_JSON *note = NULL;
 
         find_note(j, uuid, record, &note);
-        if (!note || has_successor(j, note, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
+        if (!note || has_successor(j, note, record, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
                 return job_check_stop(j, err);
         background_task_schedule(job_get_core(j), &superseded_background_task, 0);
         return 1;
@@ -115,11 +118,11 @@ int job_superseded_refuse(Job *j, const char *uuid, json_object *record, struct 
                          json_get_string(note, "to") ?: "?");
 }
 
-static int undefine(Job *j, json_object *note, struct storaged_error *err)
+static int undefine(Job *j, json_object *note, json_object *record, struct storaged_error *err)
 {
         const char *name = json_get_string(note, "name");
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = has_successor(j, note, err);
+        int r = has_successor(j, note, record, err);
 
         if (r > 0)
                 r = job_domain_get(j, name, &d, err);
@@ -143,7 +146,7 @@ static int remove_if_superseded(Job *j, const char *name, struct storaged_error 
                 return 0;
         TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
         find_note(j, uuid, record, &note);
-        return note ? undefine(j, note, err) : 0;
+        return note ? undefine(j, note, record, err) : 0;
 }
 
 static int remove_all(Job *j, void *data, struct storaged_error *err)

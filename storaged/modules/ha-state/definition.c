@@ -105,7 +105,7 @@ int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_e
         return 0;
 }
 
-static bool needs_separate_copy(const Core *c)
+bool ha_definition_needs_separate_copy(const Core *c)
 {
         return releases_find_before(c, "0.7.0");
 }
@@ -115,7 +115,7 @@ bool ha_definition_needs_link(const Core *c, const HaDefinition *present, const 
         AUTO(freep) char *name = read_name(xml);
         char uuid[DOMAIN_UUID_SIZE];
 
-        if (needs_separate_copy(c))
+        if (ha_definition_needs_separate_copy(c))
                 return !present->is_separate || !str_eq(present->xml, xml);
         domain_xml_read_uuid(xml, uuid);
         return present->is_separate || !str_eq(present->uuid, uuid) || !str_eq(present->name, name);
@@ -128,7 +128,7 @@ int job_ha_definition_link(Job *j, const char *id, const char *xml, const Cluste
         char uuid[DOMAIN_UUID_SIZE];
 
         alloc_check(record_name(id, &record) >= 0);
-        if (needs_separate_copy(job_get_core(j)))
+        if (ha_definition_needs_separate_copy(job_get_core(j)))
                 return job_record_write_text(j, &ha_definition_record_kind, record, xml, lock, err);
         domain_xml_read_uuid(xml, uuid);
         link = TEXTS("uuid", uuid, "name", name);

@@ -29,6 +29,8 @@ int job_ha_definition_load(Job *j, const char *id, HaDefinition *ret, struct sto
 /* Reads only the XML. The caller frees *ret, which is NULL if there is no definition. */
 int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err);
 
+/* Whether a member runs 0.6.0. */
+bool ha_definition_needs_separate_copy(const Core *c);
 /* Whether job_ha_definition_link() would change what `present` has read. */
 bool ha_definition_needs_link(const Core *c, const HaDefinition *present, const char *xml);
 /* Makes the guest whose record has `xml` the resource's guest. `lock` is HA_LOCK. */

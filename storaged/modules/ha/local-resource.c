@@ -22,6 +22,7 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest-domain/published-domain.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha-state/gate.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/agent.h"
@@ -127,6 +128,12 @@ static bool lacks_definition(const LocalResource *r)
                now_usec() > r->sync.ended_usec + DEFINE_AGAIN_USEC;
 }
 
+/* A member that has gone back to 0.6.0 can only take the guest over once it has its separate copy again. */
+static bool is_outdated(const LocalResource *r)
+{
+        return has_changed(r) || r->sync.had_old_member != ha_definition_needs_separate_copy(r->core);
+}
+
 bool local_resource_needs_sync(const LocalResource *r)
 {
         if (local_resource_has_name_conflict(r) || is_libvirt_silent(r))
@@ -135,7 +142,7 @@ bool local_resource_needs_sync(const LocalResource *r)
                 return r->role.is_owner && r->role.is_managed && r->sync.has_new_config;
         return r->role.is_owner && r->role.is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
                r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
-               (has_changed(r) || lacks_definition(r) ||
+               (is_outdated(r) || lacks_definition(r) ||
                 (r->process.pid > 0 && differs(ha_domain_query_live(r->core, r->guest.name), &r->sync.status))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
@@ -398,6 +405,7 @@ static int answer(LocalResource *r, enum ha_outcome outcome, const struct storag
 
 static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
 {
+        const bool has_old_member = ha_definition_needs_separate_copy(r->core);
         FsSeen before, live;
         int n;
 
@@ -425,6 +433,7 @@ static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
         if (n < 0)
                 return n;
         free(TAKE(r->sync.error));
+        r->sync.had_old_member = has_old_member;
         r->sync.definition = before;
         r->sync.status = live;
         r->sync.has_new_config = false;

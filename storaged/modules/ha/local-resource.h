@@ -58,6 +58,7 @@ typedef struct ResourceGate {
 typedef struct ResourceSync {
         FsSeen definition;   /* the definition's files when they were last copied */
         FsSeen status;       /* libvirt's status file when it was last copied */
+        bool had_old_member; /* a member ran 0.6.0 then, and needed a separate copy of the definition */
         bool has_new_config; /* the resource's configuration has changed, so its profile is outdated */
         bool lacks_history;  /* the snapshots and checkpoints don't fit into the cluster's copy */
         uint64_t ended_usec; /* when the last synchronization ended */

@@ -10,6 +10,7 @@
 #include "core/config/config.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
+#include "modules/guest-domain/copy.h"
 #include "modules/guest-domain/newest.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest-domain/published-domain.h"
@@ -84,6 +85,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
                 return 0;
         TRY(r);
         TRY(check(j, g, &p, err));
+        TRY(job_copy_check_domain(j, g->name, err));
         if (!is_dry_run && p.domain.has_autostart)
                 TRY(job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err));
         if (!is_dry_run) { /* HA finds the definition in the guest's record */

@@ -45,7 +45,7 @@ const RecordKind setup_record_kind = {
 const RecordKind lun_removal_record_kind = {
         .path = OURS "luns/*",
         ABOUT("0.1.0", "The journal of a LUN's removal. Written before each step."),
-        .writer = WRITER_LOCK_HOLDER,
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_HAS_MESSAGES,
         .name_key = "wwid",

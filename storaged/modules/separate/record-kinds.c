@@ -60,7 +60,7 @@ const RecordKind separation_copy_record_kind = {
 const RecordKind isolation_record_kind = {
         .path = OURS "isolate/*",
         ABOUT("0.2.0", "What undoes a step of a node's isolation. Written before that step."),
-        .writer = WRITER_LOCK_HOLDER,
+        .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE | RECORD_NESTED,
 };

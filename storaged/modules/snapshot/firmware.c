@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "modules/guest-domain/go-back.h"
 #include "modules/guest-record/record-kinds.h"
+#include "modules/guest/domain/domain.h"
 #include "modules/snapshot/record-kinds.h"
 #include "wire/json-literal.h"
 
@@ -40,24 +41,29 @@ static int add_size(const Paths *p, const char *name, Sweep *s)
         return 0;
 }
 
-/* Removes the states of this guest's deleted snapshots. With `of_all`, also those of the guests that are gone. */
-static int sweep(const Paths *p, Sweep *s, bool of_all, struct storaged_error *err)
+static bool is_left_over(Core *c, const Sweep *s, const char *name)
+{
+        const char *snapshot = strchr(name, '@');
+        AUTO(freep) char *uuid = xasprintf("%.*s", (int) strcspn(name, "@"), name), *domain = NULL;
+
+        if (str_eq(uuid, s->uuid))
+                return !snapshot || !json_find_row(s->rows, "name", snapshot + 1);
+        domain = domain_find_name(c, uuid); /* outside a cluster, only HA's guests have a record */
+        return !domain && record_exists(&c->paths, &domain_record_kind, uuid) == 0;
+}
+
+/* Adds up the states. With `removes`, first removes those of this guest's deleted snapshots and of deleted guests. */
+static int sweep(Core *c, Sweep *s, bool removes, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
         s->bytes = 0;
-        TRY(record_list_names(p, &snapshot_firmware_record_kind, &names, err));
+        TRY(record_list_names(&c->paths, &snapshot_firmware_record_kind, &names, err));
         VEC_EACH (name, &names) {
-                const char *snapshot = strchr(*name, '@');
-                AUTO(freep) char *uuid = xasprintf("%.*s", (int) strcspn(*name, "@"), *name);
-                bool is_left_over = of_all && record_exists(p, &domain_record_kind, uuid) == 0;
-
-                if (str_eq(uuid, s->uuid))
-                        is_left_over = !snapshot || !json_find_row(s->rows, "name", snapshot + 1);
-                if (is_left_over)
-                        TRY(record_remove(p, &snapshot_firmware_record_kind, *name, FENCE_NONE, err));
+                if (removes && is_left_over(c, s, *name))
+                        TRY(record_remove(&c->paths, &snapshot_firmware_record_kind, *name, FENCE_NONE, err));
                 else
-                        (void) add_size(p, *name, s); /* it may just have been removed */
+                        (void) add_size(&c->paths, *name, s); /* it may just have been removed */
         }
         return 0;
 }
@@ -66,9 +72,9 @@ static int make_room(Core *c, void *data, struct storaged_error *err)
 {
         Sweep *s = data;
 
-        TRY(sweep(&c->paths, s, false, err));
+        TRY(sweep(c, s, false, err));
         if (s->bytes + s->new_bytes > ALL_BYTES_MAX)
-                TRY(sweep(&c->paths, s, true, err));
+                TRY(sweep(c, s, true, err));
         if (s->bytes + s->new_bytes > ALL_BYTES_MAX)
                 return error_set(err, -ENOSPC,
                                  "the UEFI variables and TPM states of all snapshots have used up their %u MiB in the "

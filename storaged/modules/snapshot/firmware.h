@@ -12,5 +12,5 @@ int job_snapshot_firmware_save(Job *j, const Guest *g, const char *snapshot, jso
                                struct storaged_error *err);
 /* Reads the state of the snapshot `row`. *ret is NULL if there is none, as for a snapshot of 0.6.0. */
 int job_snapshot_firmware_load(Job *j, const Guest *g, json_object *row, json_object **ret, struct storaged_error *err);
-/* A failure is harmless, because the guest's next snapshot removes what is left. */
+/* A failure is harmless, because what is left is removed when its room is needed. */
 void job_snapshot_firmware_remove(Job *j, const Guest *g, const char *snapshot);

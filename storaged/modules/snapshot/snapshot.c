@@ -313,7 +313,10 @@ static int roll_back(Job *j, Command *c, struct storaged_error *err)
         /* The guest must not start with the snapshot's firmware state on its present disks. */
         if (firmware)
                 TRY(rollback_bar_start(j, c->change, err));
-        TRY(job_guest_go_back(j, c->found, firmware, err));
+        const int r = job_guest_go_back(j, c->found, firmware, err);
+        if (r < 0 && firmware)
+                job_log(j, "WARN: not all disks are rolled back: repeat the rollback before you start the guest");
+        TRY(r);
         if (firmware || c->disk_refs.n > 1)
                 return rollback_run(j, c->change, err);
         return call_disk(j, c, 0, VOLUME_ROLLBACK, err);

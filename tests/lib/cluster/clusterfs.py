@@ -74,8 +74,8 @@ class FsNode(Node):
         """A lock is released just after the answer. If power or quorum is lost in between, it stays until it expires."""
         wait_until(lambda: not os.listdir(os.path.join(self.pve, "priv/lock")), f"{self.name}: all locks are released")
 
-    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE):
-        self.d = Daemon(self.root, args=args, wrapper=[*self.in_network(), *wrapper], node=self.name, env=env, deadline=deadline)
+    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE, build=None):
+        self.d = Daemon(self.root, args=args, wrapper=[*self.in_network(), *wrapper], node=self.name, env=env, deadline=deadline, build=build)
         return self.d
 
 
