@@ -712,7 +712,7 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
         AUTO(ha_ownership_deinit) HaOwnership owner = { 0 };
 
         TRY(lock_definition(j, id, &lock, err));
-        if (TRY(job_ha_ownership_find(j, id, &owner, err)) == 0)
+        if (TRY(job_ha_ownership_take(j, id, &owner, err)) == 0)
                 return 0;
         return job_domain_publish_firmware(j, &owner, uuid, ret_paths, err);
 }

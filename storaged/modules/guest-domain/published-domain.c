@@ -332,7 +332,7 @@ int job_domain_publish_name(Job *j, const HaOwnership *owner, const char *name, 
         return write_update(j, &u, err);
 }
 
-/* A full cluster directory costs the guest its snapshots, but never its definition. */
+/* A full cluster directory costs the guest its snapshots, and then its firmware state, but never its definition. */
 static int write_or_drop_history(Job *j, const Update *u, struct storaged_error *err)
 {
         int r = write_with_firmware(j, u, u->old, err);
@@ -341,6 +341,15 @@ static int write_or_drop_history(Job *j, const Update *u, struct storaged_error 
                 log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s",
                             json_get_string(u->record, "name"), err->text);
                 drop_history(u->record);
+                r = write_update(j, u, err);
+        }
+        /* The record may stay as it is if it has this definition. note_outdated() covers its firmware state. */
+        if (r == -ENOSPC && str_eq(json_get_string(u->record, "xml"), json_get_string(u->old, "xml")))
+                return 0;
+        if (r == -ENOSPC && json_get(u->record, "firmware")) {
+                log_warning("guest %s would lose its UEFI variables and TPM state in a failover: %s",
+                            json_get_string(u->record, "name"), err->text);
+                json_object_object_del(u->record, "firmware");
                 r = write_update(j, u, err);
         }
         if (r >= 0)

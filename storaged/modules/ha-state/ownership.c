@@ -58,8 +58,10 @@ int job_ha_ownership_take(Job *j, const char *id, HaOwnership *ret, struct stora
                 return 0;
         if (!str_eq(ret->definition.uuid, link.uuid))
                 return refuse_changed(id, err);
-        TRY(job_guest_record_take(j, link.uuid, record, lock, err));
-        return 1;
+        /* A full cluster directory must not keep the guest down. job_ha_ownership_check() stops the former owner. */
+        const int r = job_guest_record_take(j, link.uuid, record, lock, err);
+        ret->lacks_epoch = r == -ENOSPC;
+        return r < 0 && !ret->lacks_epoch ? r : 1;
 }
 
 int job_ha_ownership_check(Job *j, const HaOwnership *o, const char *uuid, json_object *record,
@@ -67,7 +69,7 @@ int job_ha_ownership_check(Job *j, const HaOwnership *o, const char *uuid, json_
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         const Core *c = job_get_core(j);
-        const bool was_taken = record && str_eq(uuid, o->definition.uuid);
+        const bool was_taken = record && str_eq(uuid, o->definition.uuid) && !o->lacks_epoch;
         int i = HA_NONE;
 
         if (was_taken && !str_eq(guest_record_get_owner(record), c->node))

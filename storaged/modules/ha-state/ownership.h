@@ -16,6 +16,7 @@ typedef struct HaOwnership {
         /* What the cluster had when this node found that it is the owner, or what this node has written since. */
         HaDefinition definition;
         json_object *profile;
+        bool lacks_epoch; /* the cluster directory had no room for taking the guest's record */
 } HaOwnership;
 
 void ha_ownership_deinit(HaOwnership *o);

@@ -1211,8 +1211,9 @@ class Libvirt(LibvirtCase):
 
     def test_a_failover_waits_after_an_unwatched_blockcopy_that_no_record_shows(self):
         self.release_by("set", "vm:web", "--state", "ignored")
+        before = Published(self.n2).path().read_text()
         copy = self.copy_by_hand()
-        self.lose_n1_after_publishing(copy).unlink()  # as if the cluster had had no room for it
+        self.lose_n1_after_publishing(copy).write_text(before)  # as if n1 had died before it could publish that
         self.assertNotIn(copy, Published(self.n2).read_text())
         self.ha("set", "vm:web", "--state", "started")
         self.confirm_n1_off()
@@ -1341,15 +1342,15 @@ class Libvirt(LibvirtCase):
     def test_a_guest_that_is_renamed_during_a_sync_starts_at_once(self):
         self.ha("add", "vm:web", "--state", "stopped")
         self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
-        first, lock = self.take_lock("ha-publish-n1"), self.take_lock("ha-publish-spare-n1")  # each sync takes one of them
+        lock = self.take_lock("storaged-guest-" + Published(self.n2).path().stem)  # each sync takes it
         self.n1.virsh("desc", "web", "--config", "edited")
         self.wait(lambda: any(row["name"] == lock.name and row["waiting"] for row in self.n1.d.get("/cluster/locks")), "the sync waits")
         self.n1.virsh("domrename web shop; start shop")
-        first.rmdir()
         lock.rmdir()
         self.wait(lambda: self.record("web").get("state") == "started", "HA has followed the start")
         self.assertIn("domain shop", self.ha("config").out)
-        published, = Path(self.n2.pve, "priv/storaged/ha/guests").glob("*.xml")
+        published = Published(self.n2)
+        published.link, = published.link.parent.iterdir()
         self.wait(lambda: "edited" in published.read_text(), "the edit is published")
 
     def test_the_first_resource_does_not_reboot_a_node_that_has_returned_from_a_fence(self):
