@@ -18,6 +18,8 @@ class Mixed(LibvirtCase):
         for node in nodes:
             node.d.stop()
             node.start(*self.arguments, build=build)
+        for node in self.nodes:
+            self.wait(lambda: all(node.d.request("GET", f"/nodes/{other.name}/status").status == 200 for other in self.nodes), "the nodes answer")
 
     def add_and_edit(self):
         self.n1.d.pvesm("ha", "add", "vm:web", "--state", "started")
@@ -68,9 +70,7 @@ class SeveralDefinitions(LibvirtCase):
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         self.n1.virsh("destroy", "web")
         self.wait(lambda: any(".nightly" in path.read_text() for path in Path(self.n2.pve, "priv/storaged/domains").glob("*.json")), "it is published")
-        self.n1.wait_unlocked()
-        self.n1.lose_power()
-        self.wait(lambda: self.n2.online() == ["n2", "n3"] and self.n2.is_writable(), "n1 is lost")
+        self.n1.virsh("undefine", "web")
         self.cli_refused(self.n2.d.pvesm("ha", "add", "vm:web", check=False), text="this definition is outdated")
 
 

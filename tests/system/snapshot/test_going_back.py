@@ -63,6 +63,7 @@ class GoingBack(LibvirtCase):
         self.xml.write_text(self.n1.virsh("dumpxml", "web").out.replace("</uuid>", f"</uuid><genid>{old}</genid>"))
         self.n1.virsh("define", self.xml)
         self.n1.virsh("start", "web")
+        Path(self.n1.root, "var/lib/libvirt/images").mkdir()
         self.n1.d.pvesm("guest", "export", "web", self.images / "monday")
         self.assertIn("<genid/>", (self.images / "monday/domain.xml").read_text())
         self.assertIn(old, self.n1.virsh("dumpxml", "--inactive", "web").out)
