@@ -2,6 +2,10 @@
 V ?= 0
 Q := $(if $(filter 1,$(V)),,@)
 CC ?= gcc
+# Debian 13 builds its packages with GCC 14, which is also the first release that knows -std=gnu23.
+ifeq ($(filter deps help clean,$(MAKECMDGOALS))$(shell $(CC) -std=gnu23 -E -xc /dev/null > /dev/null 2>&1 && echo yes),)
+$(error $(CC) can't compile C23: install GCC 16, and put it first in PATH)
+endif
 prefix ?= /usr
 sysconfdir ?= /etc
 ASAN ?= 0
@@ -25,7 +29,7 @@ DEBUG_INFO ?= $(if $(SAN),-g1,-g)
 # The one place of the version is the first line of debian/changelog.
 VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include
-CFLAGS_OURS := -std=gnu17 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
+CFLAGS_OURS := -std=gnu23 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
 # The gate sets AS_PACKAGED=1, and so tests the code that debian/rules compiles. Unlike there, a warning stays an error.
 ifeq ($(AS_PACKAGED)$(SAN),1)

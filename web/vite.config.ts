@@ -1,10 +1,10 @@
 import type { UserConfig } from 'vite';
-import { licenses } from './tools/licenses';
-import { manual } from './tools/manual';
-import { precompress } from './tools/precompress';
-import { translations } from './tools/translations';
-import { unusedStyles } from './tools/unused-styles';
-import { withoutDrawer } from './tools/without-drawer';
+import { licenses } from './tools/licenses.ts';
+import { manual } from './tools/manual.ts';
+import { precompress } from './tools/precompress.ts';
+import { translations } from './tools/translations.ts';
+import { unusedStyles } from './tools/unused-styles.ts';
+import { withoutDrawer } from './tools/without-drawer.ts';
 
 export default {
   plugins: [withoutDrawer(), licenses(), manual(), translations(), precompress()],
@@ -18,7 +18,9 @@ export default {
     reportCompressedSize: false,
     // tests/storages.test.ts limits what the browser really loads.
     chunkSizeWarningLimit: 1000,
-    rollupOptions: {
+    rolldownOptions: {
+      // Compressing the output takes most of the time, which is expected.
+      checks: { bundlerTimings: false },
       onwarn(warning, warn) {
         // "use client" in libraries only matters for server-side rendering.
         if (!['MODULE_LEVEL_DIRECTIVE', 'SOURCEMAP_ERROR'].includes(warning.code ?? '')) warn(warning);

@@ -9,7 +9,7 @@ HAVE_NPM := $(shell command -v npm)
 
 .PHONY: web web-types web-prebuilt web-current install-web check-web
 
-web: $(WEB)/index.html ## build the web interface into build/web (needs Node.js 18 or later, and npm)
+web: $(WEB)/index.html ## build the web interface into build/web (needs Node.js 26 or later, and npm)
 
 web-types: $(WEB_TYPES) ## generate the web interface's types from the OpenAPI document
 
@@ -21,7 +21,7 @@ soak-lab: $(if $(HAVE_NPM),web)
 lint: $(if $(HAVE_NPM),web-types)
 
 $(WEB_MODULES): web/package-lock.json
-	$(if $(HAVE_NPM),,$(error The web interface needs Node.js: install the packages nodejs and npm))
+	$(if $(HAVE_NPM),,$(error The web interface needs Node.js 26 or later, with npm: install it from https://nodejs.org))
 	$(Q)cmp -s $< $@ || (cd web && npm ci >&2)
 	$(Q)cp $< $@
 

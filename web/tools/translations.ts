@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vite';
-import { splitPhrases } from '../src/i18n/shards';
+import { splitPhrases } from '../src/i18n/shards.ts';
 
 const TRANSLATED = ['de', 'zh', 'uk'] as const;
 

@@ -20,7 +20,7 @@ class Oracle(unittest.TestCase):
         self.folder = tempfile.TemporaryDirectory(prefix="storaged-oracle-")
         self.addCleanup(self.folder.cleanup)
         self.program = os.path.join(self.folder.name, "oracle")
-        run("gcc", "-std=gnu17", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", "-O2", "-o", self.program, os.path.join(REPO, "tests/lab/oracle.c"))
+        run("gcc", "-std=gnu23", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", "-O2", "-o", self.program, os.path.join(REPO, "tests/lab/oracle.c"))
         self.device, self.log = (os.path.join(self.folder.name, n) for n in ("device", "log"))
         with open(self.device, "wb") as f:
             f.truncate(BLOCK * BLOCKS)

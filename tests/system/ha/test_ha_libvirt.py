@@ -1032,9 +1032,9 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: run("mkdir", str(lock), check=False).rc == 0, f"the test has the lock {name}")
         return lock
 
-    def test_a_lock_that_a_killed_daemon_has_left_holds_up_no_definition(self):
+    def test_the_lock_of_another_guest_holds_up_no_definition(self):
         self.add()
-        self.take_lock("ha-publish-n1")
+        self.take_lock("storaged-guest-00000000-0000-4000-8000-000000000001")
         self.n1.virsh("desc", "web", "--config", "edited")
         self.wait_published("edited")
 
@@ -1345,8 +1345,9 @@ class Libvirt(LibvirtCase):
         lock = self.take_lock("storaged-guest-" + Published(self.n2).path().stem)  # each sync takes it
         self.n1.virsh("desc", "web", "--config", "edited")
         self.wait(lambda: any(row["name"] == lock.name and row["waiting"] for row in self.n1.d.get("/cluster/locks")), "the sync waits")
-        self.n1.virsh("domrename web shop; start shop")
+        self.n1.virsh("domrename", "web", "shop")
         lock.rmdir()
+        self.n1.virsh("start", "shop")
         self.wait(lambda: self.record("web").get("state") == "started", "HA has followed the start")
         self.assertIn("domain shop", self.ha("config").out)
         published = Published(self.n2)
