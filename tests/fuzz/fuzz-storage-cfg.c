@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "core/config/config.h"
+#include "wire/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
