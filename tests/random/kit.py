@@ -11,7 +11,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def make_firmware(folder, spacing=0, ticks=1):
     run("gcc", "-m32", "-O1", "-Wall", "-Wextra", "-Werror", "-ffreestanding", "-fno-pic", "-fno-stack-protector", "-mgeneral-regs-only",
-        "-fno-asynchronous-unwind-tables", *[f"-DSPACING={spacing}"] * (spacing > 0), f"-DTICKS={ticks}",
+        "-fno-asynchronous-unwind-tables", "-Wa,-mx86-used-note=no", *[f"-DSPACING={spacing}"] * (spacing > 0), f"-DTICKS={ticks}",
         "-c", "-o", f"{folder}/firmware.o", f"{HERE}/firmware.c")
     run("ld", "-m", "elf_i386", "--oformat", "binary", "-e", "guest_main", "-Ttext", "0xf0000", "--section-start", ".rodata=0xf8000",
         "--section-start", ".reset=0xfff00", "-o", f"{folder}/firmware", f"{folder}/firmware.o")
