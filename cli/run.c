@@ -21,6 +21,7 @@
 #include "cli/show.h"
 #include "cli/stream.h"
 #include "cli/volumes.h"
+#include "wire/backup-name.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -68,12 +69,27 @@ int run_free(Cli *c)
         return CLI_OK;
 }
 
+static int show_backup_definition(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        AUTO(strbuf_deinit) StrBuf query = STRBUF_INIT;
+
+        strbuf_adds(&query, "volume=");
+        client_add_encoded(&query, args_get(&c->args, "volume"), "");
+        const int r = cli_call(c, "GET", "/nodes/localhost/guests/backup-definition", &query, &a);
+        if (r == 0)
+                output_text(stdout, json_object_get_string(a.data) ?: "");
+        return r;
+}
+
 int run_extractconfig(Cli *c)
 {
-        return cli_error(
-                "storaged does not read backups: get the guest's configuration out of '%s' with Proxmox VE's own "
-                "pvesm, with `vma config` or with tar",
-                args_get(&c->args, "volume"));
+        if (guest_backup_name_parse(args_get(&c->args, "volume"), NULL))
+                return show_backup_definition(c);
+        return cli_error("storaged does not read backups of Proxmox VE: get the guest's configuration out of '%s' with "
+                         "Proxmox VE's own "
+                         "pvesm, with `vma config` or with tar",
+                         args_get(&c->args, "volume"));
 }
 
 /* --- list */

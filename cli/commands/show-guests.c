@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "base/shell.h"
 #include "cli/run.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -130,6 +131,32 @@ const char *cell_disk_source(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return json_get_string(row, "path") ?: "-";
 }
 
+/* Shows how the guest itself knows its disks. */
+static void show_inside(json_object *disks)
+{
+        static const Column columns[] = {
+                { .title = "Disk", .key = "key", .fits_title = true },
+                { .title = "Serial number", .key = "serial", .fits_title = true },
+                { .title = "Mounted on", .key = "mounts" },
+        };
+        AUTO_JSON *rows = json_array();
+
+        JSON_EACH (disk, disks) {
+                AUTO(strlist_deinit) StrList points = STRLIST_INIT;
+
+                JSON_EACH (point, json_get(disk, "mounts"))
+                        strlist_append(&points, json_object_get_string(point));
+                AUTO(freep) char *text = strlist_join(&points, ", ");
+                if (points.n > 0 || json_get(disk, "serial"))
+                        json_array_append(rows, JSON_OBJECT(J_COPY("key", disk), J_COPY("serial", disk),
+                                                            J_STRING("mounts", text)));
+        }
+        if (json_count_rows(rows) == 0)
+                return;
+        (void) putchar('\n');
+        output_array(columns, ELEMENTSOF(columns), rows);
+}
+
 void show_guest(Cli *c, json_object *data)
 {
         static const char *const keys[] = { "id", "name", "uuid", "node", "owner", "pid", "lock", "problem", NULL };
@@ -151,6 +178,30 @@ void show_guest(Cli *c, json_object *data)
         (void) output_object(stdout, summary);
         (void) putchar('\n');
         output_array(columns, ELEMENTSOF(columns), json_get(data, "disks"));
+        show_inside(json_get(data, "disks"));
+}
+
+/* Adds "mounts" to the disks of a running libvirt guest. A node of 0.6.0 can't tell them, so a failure is ignored. */
+static void add_mounts(Cli *c, json_object *guest)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+
+        if (!str_eq(json_get_string(guest, "owner"), "libvirt") || !str_eq(json_get_string(guest, "state"), "running"))
+                return;
+        strbuf_adds(&path, "/nodes/");
+        client_add_encoded(&path, args_get(&c->args, "node"), "");
+        strbuf_adds(&path, "/qemu/");
+        client_add_encoded(&path, json_get_string(guest, "id") ?: "", "");
+        strbuf_adds(&path, "/mounts");
+        if (strbuf_error(&path) < 0 ||
+            cli_try_call(c, &(Request) { .method = "GET", .path = path.data }, &a, &ignored) < 0)
+                return;
+        JSON_EACH (disk, json_get(guest, "disks"))
+                if (json_get_bool(disk, "drive", false))
+                        JSON_SET(disk, J_VALUE("mounts",
+                                               json_object_get(json_get(a.data, json_get_string(disk, "key") ?: ""))));
 }
 
 static json_object *find_named(json_object *guests, const char *name)
@@ -202,8 +253,10 @@ int run_guest_show(Cli *c)
         if (r != 0)
                 return r;
         guest = find_named(guests.data, args_get(&c->args, "guest"));
-        if (guest)
+        if (guest) {
+                add_mounts(c, guest);
                 return cli_show(c, guest);
+        }
         return cli_error("node %s has no guest '%s': see 'pvesm guest list'", args_get(&c->args, "node"),
                          args_get(&c->args, "guest"));
 }

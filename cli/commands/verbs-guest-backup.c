@@ -2,11 +2,13 @@
 /* The commands that back up and restore libvirt's guests, and those for backup jobs. */
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "cli/output.h"
 #include "cli/run.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
+#include "wire/json-rows.h"
 #include "wire/json.h"
 
 #define JOBS "/cluster/backup"
@@ -51,6 +53,22 @@ static void show_jobs(Cli *c, json_object *data)
 
         (void) c;
         output_array(columns, ELEMENTSOF(columns), data);
+        JSON_EACH (job, data)
+                JSON_EACH (warning, json_get(job, "warnings")) {
+                        AUTO(freep)
+                        char *line = xasprintf("warning: the job '%s' prunes nothing: %s\n", json_get_string(job, "id"),
+                                               json_object_get_string(warning));
+
+                        output_text(stderr, line);
+                }
+}
+
+static const char *cell_reason(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        if (json_get(row, "reason") || !json_get(row, "freeze-failure"))
+                return json_get_string(row, "reason") ?: "";
+        (void) snprintf(buf, OUTPUT_CELL_SIZE, "not frozen: %s", json_get_string(row, "freeze-failure"));
+        return buf;
 }
 
 static void show_duties(Cli *c, json_object *data)
@@ -58,7 +76,7 @@ static void show_duties(Cli *c, json_object *data)
         static const Column columns[] = {
                 { "Guest", "guest", .fits_title = true }, { "Node", "node", .fits_title = true },
                 { "Job", "job", .fits_title = true },     { "Newest backup", .cell = cell_newest, .fits_title = true },
-                { "State", "state", .fits_title = true }, { "Reason", "reason" },
+                { "State", "state", .fits_title = true }, { "Reason", .cell = cell_reason },
         };
 
         (void) c;

@@ -126,6 +126,14 @@ static int run_on_its_node(Cli *c)
         return cli_show(c, answer.data);
 }
 
+static int run_guest_set(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        const int r = run_find_guest(c);
+
+        return r != 0 ? r : cli_call_verb(c, &answer);
+}
+
 static const Param guest_list_params[] = {
         { .name = "all", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "List the guests of all nodes." },
         P_END,
@@ -162,6 +170,13 @@ static const Verb guest_verbs[] = {
           .path = NODE "/guests",
           .show = show_guest,
           .run = run_guest_show },
+        { .name = "guest set",
+          .text = "Set whether a libvirt guest is frozen for backups and snapshots.",
+          .arguments = "guest",
+          .flags = VERB_EXACT,
+          .method = "PUT",
+          .path = NODE "/qemu/{guest}/options",
+          .run = run_guest_set },
         { .name = "guest start",
           .text = "Start a libvirt guest.",
           .arguments = "guest",
@@ -284,7 +299,7 @@ static const Verb guest_verbs[] = {
           .path = NODE "/qemu/{guest}/snapshot/{snapname}",
           .run = run_on_its_node },
         { .name = "guest snapshot rollback",
-          .text = "Roll a stopped guest's disks back. libvirt's UEFI variables and TPM state stay.",
+          .text = "Roll a stopped guest back, with its UEFI variables and TPM state.",
           .arguments = "guest snapname",
           .flags = VERB_EXACT,
           .method = "POST",

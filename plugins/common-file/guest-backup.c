@@ -9,6 +9,7 @@
 #include "common-file/layout.h"
 #include "common-file/store.h"
 #include "wire/backup-name.h"
+#include "wire/json-rows.h"
 
 typedef struct Search {
         const char *manifest;
@@ -35,6 +36,65 @@ static int collect_file(void *search, const char *name, const TreeAttr *attr)
         return 0;
 }
 
+/* Adds the files that the manifest names. Returns false if it can't be understood. */
+static bool read_manifest(FileStore *fs, const char *rel, Search *s)
+{
+        const int stem = (int) strcspn(s->manifest, ".");
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *manifest = NULL;
+        size_t len = 0;
+
+        if (tree_read_file(fs->control, rel, MANIFEST_SIZE_MAX, &text, &len) < 0 ||
+            json_parse(text, len, &manifest) < 0)
+                return false;
+        if (json_get_uint(manifest, "version", UINT64_MAX) > MANIFEST_VERSION_ENCRYPTED || !json_get(manifest, "files"))
+                return false;
+        JSON_EACH (disk, json_get(manifest, "disks")) {
+                AUTO(freep)
+                char *name = xasprintf("%.*s.%s.qcow2", stem, s->manifest, json_get_string(disk, "slot") ?: "/");
+
+                strlist_append(&s->files, name);
+        }
+        JSON_EACH (file, json_get(manifest, "files")) {
+                AUTO(freep) char *name = xasprintf("%.*s.%s", stem, s->manifest, json_get_string(file, "kind") ?: "/");
+
+                strlist_append(&s->files, name);
+        }
+        VEC_EACH (name, &s->files)
+                if (strchr(*name, '/'))
+                        return false;
+        return true;
+}
+
+/* The manifest is asked first, because a directory with many backups takes long to list. */
+static int find_files(FileStore *fs, const char *rel, Search *s, STORAGED_ERR)
+{
+        const char *dir = layout_dir(fs, STORAGED_CONTENT_BACKUP);
+
+        if (read_manifest(fs, rel, s))
+                return 0;
+        strlist_deinit(&s->files);
+        const int r = fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, collect_file, s);
+        return r < 0 ? store_fail(fs, err, r, "list", dir) : 0;
+}
+
+int guest_backup_measure(FileStore *fs, STORAGED_VOL, const char *rel, TreeAttr *sum, STORAGED_ERR)
+{
+        AUTO(search_deinit) Search search = { vol->name };
+
+        TRY(find_files(fs, rel, &search, err));
+        VEC_EACH (name, &search.files) {
+                AUTO(freep) char *file = xasprintf("%s/%s", layout_dir(fs, STORAGED_CONTENT_BACKUP), *name);
+                TreeAttr attr;
+
+                if (fs->control->ops->stat(fs->control, file, &attr) < 0)
+                        continue;
+                sum->bytes += attr.bytes;
+                sum->used_bytes += attr.used_bytes;
+        }
+        return 0;
+}
+
 static int remove_file(FileStore *fs, const char *rel, STORAGED_ERR)
 {
         int r = fs->control->ops->unlink(fs->control, rel);
@@ -51,10 +111,8 @@ int guest_backup_remove(FileStore *fs, STORAGED_VOL, const char *rel, STORAGED_E
         const char *dir = layout_dir(fs, STORAGED_CONTENT_BACKUP);
         AUTO(freep) char *mark = xasprintf("%s" GUEST_BACKUP_DAMAGED, rel);
         AUTO(search_deinit) Search search = { vol->name };
-        int r = fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, collect_file, &search);
 
-        if (r < 0)
-                return store_fail(fs, err, r, "list", dir);
+        TRY(find_files(fs, rel, &search, err));
         /* A storage that is too full even for an empty file must still let its backups go. */
         (void) fs->control->ops->create(fs->control, mark, 0, STORE_FILE_MODE);
         VEC_EACH (name, &search.files) {

@@ -8,7 +8,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/try.h"
 #include "common-file/chain.h"
+#include "common-file/guest-backup.h"
 #include "common-file/layout.h"
 #include "common-file/listing.h"
 #include "common-file/notes.h"
@@ -27,7 +29,6 @@ typedef struct Rows {
         uint32_t content;                      /* of the directory listed */
         const struct storaged_volume *details; /* of the one image that is described, or NULL */
         bool is_whole;                         /* complete notes */
-        const char *only;                      /* the one backup to list, or NULL */
         bool is_damaged;                       /* the guest backup that is being described has that mark */
         unsigned n;
 } Rows;
@@ -271,8 +272,7 @@ static int list_backups(Rows *rows, const char *dir)
         if (r == 0 && all.n > 0)
                 qsort(all.items, all.n, sizeof(*all.items), compare_entries);
         for (size_t i = 0; r == 0 && i < all.n; i++)
-                if (!rows->only || strcmp(rows->only, all.items[i].name) == 0)
-                        r = give_backup(rows, &all, &all.items[i]);
+                r = give_backup(rows, &all, &all.items[i]);
         rows->is_damaged = false;
         free(all.items);
         return r;
@@ -352,12 +352,11 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
                 return store_fail_volume(fs, err, r, "find", vol, rel);
         has_notes = notes_stat(fs, rel, NOTES_SUFFIX, &side) == 0;
         is_protected = vol->content == STORAGED_CONTENT_BACKUP && notes_stat(fs, rel, PROTECTED_SUFFIX, &side) == 0;
-        rows.only = vol->name;
-        if (strcmp(vol->format, GUEST_BACKUP_FORMAT) == 0)
-                r = list_content(&rows, STORAGED_CONTENT_BACKUP, err);
-        else
-                r = give_file(&rows, vol->name, &attr, vol->content == STORAGED_CONTENT_BACKUP && has_notes,
-                              is_protected);
+        if (guest_backup_is_volume(vol)) {
+                TRY(guest_backup_measure(fs, vol, rel, &attr, err));
+                rows.is_damaged = notes_stat(fs, rel, GUEST_BACKUP_DAMAGED, &side) == 0;
+        }
+        r = give_file(&rows, vol->name, &attr, vol->content == STORAGED_CONTENT_BACKUP && has_notes, is_protected);
         if (r == 0 && rows.n == 0)
                 return error_set(err, -ENOENT, "%s storage \"%s\": " MSG(NOT_REGULAR_FILE, "%s is not a regular file"),
                                  fs->kind->type, fs->storage, vol->volname);

@@ -16,6 +16,8 @@ const JsonField manifest_disk_fields[] = {
         JSON_UINT(ManifestDisk, size, "size", JSON_REQUIRED),
         JSON_UINT(ManifestDisk, file_size, "file-size", JSON_REQUIRED),
         JSON_CHARS(ManifestDisk, checksum, "checksum", JSON_REQUIRED),
+        JSON_CHARS(ManifestDisk, format, "format"),
+        JSON_BOOL(ManifestDisk, is_encrypted, "encrypted"),
         { 0 },
 };
 
@@ -30,6 +32,10 @@ const JsonField manifest_fields[] = {
         JSON_STRUCTS(Manifest, disks, "disks", manifest_disk_fields, JSON_REQUIRED),
         JSON_STRINGS(Manifest, excluded, "excluded", JSON_ALWAYS),
         JSON_STRUCTS(Manifest, files, "files", file_fields, JSON_REQUIRED),
+        JSON_STRING(Manifest, job, "job"),
+        JSON_STRING(Manifest, freeze_failure, "freeze-failure"),
+        JSON_STRINGS(Manifest, secrets, "secrets"),
+        JSON_BOOL(Manifest, has_autostart, "autostart"),
         { 0 },
 };
 
@@ -71,8 +77,8 @@ static bool has_valid_files(const Manifest *m)
 
 int manifest_from_json(json_object *o, Manifest *ret)
 {
-        if (json_get_uint(o, "version", 0) > MANIFEST_VERSION)
+        if (json_get_uint(o, "version", 0) > MANIFEST_VERSION_ENCRYPTED)
                 return -EOPNOTSUPP;
         TRY(json_struct_read(manifest_fields, o, ret, NULL));
-        return ret->version == MANIFEST_VERSION && has_valid_disks(ret) && has_valid_files(ret) ? 0 : -EBADMSG;
+        return ret->version >= MANIFEST_VERSION && has_valid_disks(ret) && has_valid_files(ret) ? 0 : -EBADMSG;
 }

@@ -2,11 +2,11 @@
 #pragma once
 /* The manifest of a libvirt guest's backup, which says what the backup's other files must contain. Pure; fuzzed. */
 #include "base/digest.h"
+#include "wire/backup-name.h"
 #include "wire/json-struct.h"
 
-#define MANIFEST_VERSION 1
-#define MANIFEST_SIZE_MAX (1u << 20)
 #define MANIFEST_SLOT_SIZE 32
+#define MANIFEST_BY_HAND "by hand" /* in place of a job's id, which has no blank */
 
 /* The small files of a backup. Each name is also the file's extension. */
 enum manifest_file_kind {
@@ -29,6 +29,8 @@ typedef struct ManifestDisk {
         uint64_t size;                 /* as the guest sees it */
         uint64_t file_size;
         char checksum[17]; /* of the guest's data; see host/worker/checksum.h */
+        char format[16];   /* of the guest's disk; empty in a backup of 0.6.0 */
+        bool is_encrypted; /* the data is the disk's image in that format, byte by byte, and not what the guest sees */
 } ManifestDisk;
 
 typedef struct Manifest {
@@ -41,6 +43,10 @@ typedef struct Manifest {
         VEC(ManifestDisk) disks;
         StrList excluded; /* the slots of the disks that were left out on request */
         VEC(ManifestFile) files;
+        char *job; /* the job that has made the backup; MANIFEST_BY_HAND if it was made by hand, and NULL if by 0.6.0 */
+        char *freeze_failure; /* why a guest that should have an agent was not frozen, or NULL */
+        StrList secrets;      /* libvirt's secrets that the guest needs, which are not in the backup */
+        bool has_autostart;
 } Manifest;
 
 extern const JsonField manifest_fields[], manifest_disk_fields[];

@@ -34,6 +34,11 @@ int backup_name_log(const char *archive, char *ret, size_t size);
 /* A backup that is dated further into the future than this was made with a wrong clock. */
 #define GUEST_BACKUP_CLOCK_SLACK_S 300
 
+#define MANIFEST_VERSION 1
+/* A backup with an encrypted disk has this version, because 0.6.0 would restore it as if it were plain text. */
+#define MANIFEST_VERSION_ENCRYPTED 2
+#define MANIFEST_SIZE_MAX (1u << 20)
+
 typedef struct GuestBackupName {
         char guest[65]; /* the guest's name, as far as a file name can have it */
         char uuid[37];

@@ -49,6 +49,7 @@ static const JsonField disk_ref_fields[] = {
         JSON_STRING(DiskRef, volid, "volume", JSON_LENIENT),
         JSON_STRING(DiskRef, path, "path", JSON_LENIENT),
         JSON_STRING(DiskRef, format, "format", JSON_LENIENT),
+        JSON_STRING(DiskRef, serial, "serial", JSON_LENIENT),
         JSON_STRING(DiskRef, host_disk, "host-disk", JSON_LENIENT),
         JSON_STRING(DiskRef, device_id, "device-id", JSON_LENIENT),
         JSON_STRING(DiskRef, pinned, "pinned", JSON_LENIENT),
@@ -653,4 +654,12 @@ json_object *guest_to_json(const Guest *g)
                         return NULL;
         }
         return TAKE(o);
+}
+
+bool file_is_template(const char *name)
+{
+        const char *rest = str_skip(name, "base-");
+        const size_t n_digits = rest ? strspn(rest, "0123456789") : 0;
+
+        return n_digits > 0 && rest[n_digits] == '-';
 }

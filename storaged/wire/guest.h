@@ -60,6 +60,7 @@ typedef struct DiskRef {
         char *volid;     /* NULL if the file is on none of the storages */
         StrList aliases; /* the volume's ids, if several storages contain it */
         char *path, *format;
+        char *serial;                                /* the serial number that the guest sees */
         char *host_disk;                             /* sdb, dm-3: the disk behind a path in /dev */
         char *device_id;                             /* identifies a device in /dev on all nodes */
         char *pinned;                                /* why the disk can't be moved */
@@ -134,6 +135,8 @@ const char *volid_get_file_name(const char *volid);
 bool volid_is_on(const char *volid, const char *storage);
 /* Returns whether `name` is a snapshot file of the volume: snap-NAME-vm-1-disk-0.qcow2, snap_vm-1-disk-0_NAME.qcow2. */
 bool file_is_snapshot_of(const char *name, const char *volume_name);
+/* Returns whether a file is named like a template, base-VMID-NAME. A cloud image may well be called base-debian. */
+bool file_is_template(const char *name);
 const char *disk_ref_role_to_string(enum disk_ref_role role);
 /* Returns the formats in which the guest's manager, such as Proxmox VE or libvirt, accepts the disk. */
 uint32_t disk_ref_get_formats(const Guest *g, const DiskRef *n);

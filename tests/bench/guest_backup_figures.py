@@ -4,20 +4,26 @@
 It measures in a namespace, as a test. The source's cache is cold, and both copies are flushed.
 """
 import contextlib
+import itertools
 import json
 import os
 import pathlib
 import re
+import statistics
 import subprocess
 import sys
 import time
 from typing import Any
 
 from tests.bench.copy_figures import PATIENCE, Case, Record, make_cold, make_source, peer_commands
-from tests.lib.base.harness import DaemonTest, MiB, main, run
+from tests.lib.base.harness import DaemonTest, MiB, main, run, wait_until
 from tests.lib.guests.backups import WithBackups
 
 ROUNDS = 3
+JOB_BACKUPS = 15
+SMALL = """<domain type='qemu'><name>small{n}</name><uuid>00000000-0000-4000-8000-{n:012}</uuid><memory>16384</memory>
+<os><type arch='x86_64' machine='pc'>hvm</type></os><devices><disk type='file' device='disk'><driver type='raw'/>
+<source file='{disk}'/><target dev='vda'/></disk></devices></domain>"""
 
 
 def resident_mib(pid: int) -> float:
@@ -52,6 +58,39 @@ class Figures(WithBackups, DaemonTest):
         target.unlink()
         return seconds
 
+    def time_job(self) -> float:
+        """Median seconds from one backup of a job to its next, with pruning. The job is removed after a few."""
+        def starts() -> list[float]:
+            return sorted(path.stat().st_mtime for path in self.dump.glob("backup-small*.json") if path.stat().st_mtime > begun)
+        begun, before = time.time(), self.d.log.count("task ends")
+        self.d.pvesm("backup-job", "add", f"job{begun:.0f}", "--schedule", "yearly", "--storage", "nas", "--all", "1", "--exclude", "web",
+                     "--prune-backups", "keep-last=1")
+        wait_until(lambda: self.d.log.count("task ends") > before + JOB_BACKUPS, "the job has made some backups", PATIENCE, 1)
+        self.d.pvesm("backup-job", "remove", f"job{begun:.0f}")
+        return statistics.median(b - a for a, b in itertools.pairwise(starts()))
+
+    def add_guests(self, numbers: range) -> None:
+        """They are defined by their files, which is much faster than one call each."""
+        self.libvirtd.stop()
+        for n in numbers:
+            pathlib.Path(disk := f"{self.tmp}/small{n}.raw").write_bytes(os.urandom(MiB))
+            pathlib.Path(self.root, f"etc/libvirt/qemu/small{n}.xml").write_text(SMALL.format(n=n, disk=disk))
+        self.libvirtd.start()
+
+    def add_backups(self, numbers: range) -> None:
+        for n in numbers:
+            for ending in "json", "xml", "vda.qcow2":
+                (self.dump / f"backup-old{n % 300}-{2000 + n // 300:04}0101T000000Z-11111111-0000-4000-8000-{n % 300:012}.{ending}").touch()
+
+    def time_crowds(self) -> dict[str, float]:
+        self.add_guests(range(30))
+        self.add_backups(range(200))
+        few = self.time_job()
+        self.add_backups(range(200, 20000))
+        many_backups = self.time_job()
+        self.add_guests(range(30, 300))
+        return {"20 000 backups": many_backups / few, "20 000 backups and 300 guests": self.time_job() / few}
+
     def test_backups(self) -> None:
         self.d.add_dir("aa")
         self.virsh("destroy", "web")
@@ -65,7 +104,7 @@ class Figures(WithBackups, DaemonTest):
                     self.virsh("destroy", "web")
                 title = f"{state}, {'full' if is_full else '1 TiB'}"
                 results[title] = [(*self.time_backup(source), self.time_convert(source)) for _ in range(ROUNDS)]
-        print(json.dumps(results))
+        print(json.dumps({"copies": results, "crowds": self.time_crowds()}))
 
 
 def figures(bench: Any, record: Record) -> None:
@@ -75,7 +114,10 @@ def figures(bench: Any, record: Record) -> None:
     if not out.startswith("{"):
         print(f"guest backup: not measured\n{out}")
         return
-    for title, rounds in json.loads(out.splitlines()[0]).items():
+    results = json.loads(out.splitlines()[0])
+    for title, ratio in results["crowds"].items():
+        record(f"a job's backup of 1 MiB among {title}: of one among 200 backups and 30 guests", "x", [ratio], 2)
+    for title, rounds in results["copies"].items():
         record(f"guest backup, {title}", "MiB/s", [mib / ours for ours, _, _ in rounds], digits=0)
         record(f"guest backup, {title}: of qemu-img convert", "x", [theirs / ours for ours, _, theirs in rounds], 0.9, at_least=True)
         record(f"guest backup, {title}: memory with all helpers", "MiB", [peak for _, peak, _ in rounds], digits=0)

@@ -17,6 +17,8 @@ GUEST = "nodes/n1/qemu-server/100.conf"
 
 
 class Restore(DaemonTest):
+    may_miss_faults = True  # the last start of each story is the one whose fault comes too late
+
     def setUp(self):
         super().setUp()
         self.pve = pathlib.Path(self.root, "etc/pve")

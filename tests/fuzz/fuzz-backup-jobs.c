@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         if (text && calendar_parse(text, &calendar, &err) >= 0)
                 assert(calendar_next(&calendar, NOW) > NOW);
-        if (backup_jobs_parse((const char *) data, size, &jobs) < 0)
+        if (backup_jobs_parse((const char *) data, size, &jobs, NULL) < 0)
                 return 0;
         VEC_EACH (job, &jobs) {
                 AUTO_JSON *row = backup_job_to_json(job, NOW);

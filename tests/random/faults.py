@@ -217,8 +217,8 @@ def unfence_after_typo(w):
     return fenced
 
 
-@fault(is_off, is_new, without_ha, words="", weight=6, routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step",
-                                                                "POST /fence-return"))
+@fault(is_off, is_new, without_ha, words="", weight=6,
+       routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step", "POST /fence-return"))
 def fence(w, step, hold):
     def autostart_reports():
         return len(re.findall("autostart(: |.* is fenced)|because it has autostart", w.site.logs("storaged")))

@@ -171,7 +171,8 @@ def domrename(w, step, hold):
         w.guest.virsh("domrename", name)
         w.guest.domain = name
         folder = "ha/links" if w.guest.has_ha else "domains"
-        w.wait_for(w.guest.home, f"grep -q '\"name\": *\"{name}\"' /etc/pve/priv/storaged/{folder}/*.json", "site-changes", f"the cluster knows {name}")
+        w.wait_for(w.guest.home, f"grep -q '\"name\": *\"{name}\"' /etc/pve/priv/storaged/{folder}/*.json",
+                   "site-changes", f"the cluster knows {name}")
 
     try:
         rename("renamed")

@@ -27,11 +27,12 @@ def list_backups(w):
     return set(Path(w.site.host_scratch, "vault/dump").glob("backup-*.json"))
 
 
-def age_backups(w):
-    """Dates the backups back, so that a yearly job is due."""
+def age_backups(w, job):
+    """Turns the backups into old ones of that job, so that it is due, and prunes them."""
     for path in list_backups(w):
         manifest = json.loads(path.read_text())
         manifest["time"] -= TWO_YEARS
+        manifest["job"] = job
         path.write_text(json.dumps(manifest))
         for file in list(path.parent.glob(f"{path.stem}.*")):
             file.rename(file.with_name(re.sub(r"\d{8}T\d{6}Z", time.strftime(TIME_IN_NAME, time.gmtime(manifest["time"])), file.name)))
@@ -70,7 +71,7 @@ def backup_job(w, step, hold):
         checks.has_effect(not others, f"the job has not pruned {others}")
 
     add_backup_storage(w)
-    age_backups(w)
+    age_backups(w, job)
     before, check = list_backups(w), checks.watch_source(w, step)
     try:
         w.sh(n, f"pvesm backup-job add {job} --schedule yearly --storage vault --vmid {w.guest.uuid} --prune-backups keep-last=1 --enabled 0")

@@ -23,6 +23,7 @@
 #include "core/volume/volume.h"
 #include "wire/backup-name.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 #include "wire/json-scan.h"
 
 #define CHECK_TIMEOUT_USEC (60 * USEC_PER_SEC)
@@ -83,10 +84,6 @@ static int add_candidate(Prune *p, json_object *row)
         c.is_of_libvirt = guest_backup_name_parse(volid, &guest);
         if (c.is_of_libvirt)
                 describe_guest_backup(&c, &guest, row);
-        if (p->call->uuid && !str_eq(p->call->uuid, guest.uuid))
-                return 0;
-        if (p->call->excluded && !str_eq(p->call->excluded, guest.excluded))
-                return 0;
         if ((p->call->type && strcmp(p->call->type, c.name.type) != 0) ||
             (p->call->vmid && p->call->vmid != c.name.vmid))
                 return 0;
@@ -337,7 +334,9 @@ int job_prune(Job *j, const PruneCall *call, struct storaged_error *err)
         TRY(find_rule(job_get_core(j), call, &p.rule, err));
         if (!call->is_dry_run && !call->is_part)
                 TRY(become_task(j, call, err));
-        TRY(find_candidates(j, &p, err));
+        JSON_EACH (row, call->backups)
+                alloc_check(add_candidate(&p, row) >= 0);
+        TRY(call->backups ? decide(j, &p, err) : find_candidates(j, &p, err));
         if (!call->is_dry_run)
                 return remove_marked(j, &p, err);
         show(&p, job_get_text(j));

@@ -30,8 +30,7 @@ typedef struct PruneCall {
         uint32_t vmid;    /* 0: all */
         bool is_dry_run;
         const char *user;
-        const char *uuid;     /* only the backups of this libvirt guest; or NULL */
-        const char *excluded; /* only the backups with this GuestBackupName.excluded; or NULL */
+        json_object *backups; /* only these backups, as rows of a listing; or NULL. Borrowed */
         bool is_part;         /* of the job's task, so the job does not become one */
 } PruneCall;
 

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "base/alloc.h"
 #include "base/message.h"
@@ -18,6 +19,9 @@
 
 #define CLUSTER_BYTES (64u << 10) /* qemu-img's default */
 #define SECTOR_BYTES 512
+#define RESERVE_SHARE 10 /* a backup leaves a tenth of its file system free, but at most this much: */
+#define RESERVE_MAX_BYTES (UINT64_C(2) << 30)
+#define RESERVE_CHECK_BYTES (4u << 20)
 
 /* Finds the file of the disk in this slot. The caller frees *ret. */
 static int find_file(Call *c, const char *slot, bool is_partial, char **ret)
@@ -58,7 +62,33 @@ static int create_image(Call *c, const char *path, uint64_t size)
         return 0;
 }
 
-/* Opens the argument "source": {"socket"} of a guest's QEMU, or {"path", "format"} of an image. */
+static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t k = pread(*(int *) fd, buf, n, (off_t) offset);
+
+        return k < 0 ? -errno : k;
+}
+
+/* Opens the file of an encrypted qcow2 image as raw data, which is the whole disk only if the image stands alone. */
+static int open_opaque(Call *c, const char *path, Disk *ret)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        ImageInfo info = { 0 };
+        const int r = fd < 0 ? -errno : image_qcow2_read(read_file, &fd, &info);
+
+        if (r < 0)
+                return error_set(c->err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
+        if (image_refers_to_files(&info))
+                return error_set(
+                        c->err, -EOPNOTSUPP,
+                        MSG(ENCRYPTED_IMAGE_HAS_LAYERS,
+                            "the encrypted image %s needs other files: make one file of it with `qemu-img convert`"),
+                        path);
+        return disk_open(ret, path, "raw", false, c->err);
+}
+
+/* Opens the argument "source": {"socket"} of a guest's QEMU, or {"path", "format", "qemu-name", "opaque"} of an image.
+ */
 static int open_source(Call *c, const char *slot, Disk *ret)
 {
         json_object *source = json_get(c->args, "source");
@@ -70,7 +100,42 @@ static int open_source(Call *c, const char *slot, Disk *ret)
         }
         TRY(args_absolute_path(source, "path", &path, c->err));
         TRY(args_string(source, "format", &format, c->err));
-        return disk_open(ret, path, format, false, c->err);
+        if (json_get_bool(source, "opaque", false))
+                return open_opaque(c, path, ret);
+        const char *name = json_get_string(source, "qemu-name") ?: path;
+        return disk_open(ret, name, format, false, c->err);
+}
+
+/* Ends a copy before it fills the target's file system, which may also have the sparse disks of guests. */
+typedef struct Reserve {
+        const char *path;
+        CopyControl inner;
+        uint64_t checked_at; /* the progress at the last check */
+        uint64_t bytes;      /* is set once less than this is free */
+} Reserve;
+
+static bool is_reached(Reserve *reserve)
+{
+        struct statvfs space;
+
+        if (statvfs(reserve->path, &space) < 0) /* the write finds the fault, too */
+                return false;
+        const uint64_t bytes = MIN(RESERVE_MAX_BYTES, (uint64_t) space.f_blocks * space.f_frsize / RESERVE_SHARE);
+        if ((uint64_t) space.f_bavail * space.f_frsize < bytes)
+                reserve->bytes = bytes;
+        return reserve->bytes > 0;
+}
+
+static int report_within_reserve(void *handle, uint64_t done, uint64_t total)
+{
+        Reserve *reserve = handle;
+
+        if (done >= reserve->checked_at + RESERVE_CHECK_BYTES || done == total) {
+                reserve->checked_at = done;
+                if (is_reached(reserve))
+                        return -ENOSPC;
+        }
+        return reserve->inner.report(reserve->inner.handle, done, total);
 }
 
 static int copy_to_image(Call *c, const char *path, ManifestDisk *disk)
@@ -102,6 +167,26 @@ static int copy_to_image(Call *c, const char *path, ManifestDisk *disk)
         return 0;
 }
 
+static int copy_within_reserve(Call *c, const char *path, ManifestDisk *disk)
+{
+        AUTO(freep) char *directory = xstrndup(path, (size_t) (strrchr(path, '/') - path));
+        CopyControl *control = &c->target->transfer->control;
+        Reserve reserve = { directory, *control };
+        int r = -ENOSPC;
+
+        *control = (CopyControl) { report_within_reserve, &reserve, control->rate };
+        if (!is_reached(&reserve))
+                r = copy_to_image(c, path, disk);
+        *control = reserve.inner;
+        if (reserve.bytes == 0)
+                return r;
+        return error_set(c->err, -ENOSPC,
+                         MSG(BACKUP_REACHES_RESERVE,
+                             "storage '%s' has less than %ju MiB left, which a backup keeps free for "
+                             "guests: remove older backups, or choose another storage"),
+                         c->target->storage, (uintmax_t) (reserve.bytes >> 20));
+}
+
 /* Copies "source", or else the call's raw+size stream, to the file of "slot". Replies with a disk of the manifest. */
 int call_backup_write(Call *c)
 {
@@ -114,7 +199,7 @@ int call_backup_write(Call *c)
 
         TRY(find_file(c, slot, true, &path));
         (void) snprintf(disk.slot, sizeof(disk.slot), "%s", slot);
-        TRY(copy_to_image(c, path, &disk));
+        TRY(copy_within_reserve(c, path, &disk));
         fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
         if (fd < 0 || fsync(fd) < 0 || fstat(fd, &st) < 0)
                 return error_set(c->err, -errno, MSG(CANNOT_WRITE, "can't write %s: %m"), path);
@@ -125,13 +210,6 @@ int call_backup_write(Call *c)
 }
 
 /* --- reading */
-
-static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
-{
-        ssize_t k = pread(*(int *) fd, buf, n, (off_t) offset);
-
-        return k < 0 ? -errno : k;
-}
 
 /*
  * Reads the argument "disk", and finds its file. Refuses an image that names another file, because qemu-nbd runs as

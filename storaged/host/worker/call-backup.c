@@ -64,7 +64,7 @@ static int is_published(Call *c, const BackupFiles *f)
 static int read_checked(Call *c, const char *path, const ManifestFile *file, char **ret, size_t *ret_len)
 {
         char sha1[DIGEST_SHA1_HEX];
-        int r = fs_read_file(path, PACKED_MAX, ret, ret_len);
+        int r = backup_files_read(path, PACKED_MAX, ret, ret_len);
 
         if (r < 0)
                 return backup_files_fail_read(path, r, c->err);
@@ -186,6 +186,15 @@ static int publish_small_files(Call *c, const BackupFiles *f, Manifest *m)
         return 0;
 }
 
+/* Lists show a backup's notes. */
+static int write_notes(Call *c, const BackupFiles *f, const char *freeze_failure)
+{
+        AUTO(freep) char *path = xasprintf("%s.notes", f->manifest);
+        AUTO(freep) char *text = xasprintf("not frozen: %s", freeze_failure);
+
+        return create_file(c, path, text, strlen(text));
+}
+
 /*
  * Takes "manifest", which lacks only its small files. Those come in the call's descriptor, as a JSON object with the
  * packed content of each kind.
@@ -205,51 +214,14 @@ int call_backup_publish(Call *c)
 
                 TRY(give_name(c, path));
         }
+        if (m.freeze_failure)
+                TRY(write_notes(c, &f, m.freeze_failure));
         complete = json_checked(json_struct_new(manifest_fields, &m));
         text = xasprintf("%s\n", json_object_to_json_string_ext(complete, JSON_C_TO_STRING_PRETTY));
         return publish_file(c, f.manifest, text, strlen(text), &(ManifestFile) { 0 });
 }
 
 /* --- reading */
-
-static int read_manifest(Call *c, const BackupFiles *f, Manifest *ret)
-{
-        AUTO(freep) char *text = NULL;
-        AUTO_JSON *parsed = NULL;
-        GuestBackupName name = { 0 };
-        size_t len = 0;
-        int r = fs_read_file(f->manifest, MANIFEST_SIZE_MAX, &text, &len);
-
-        if (r < 0 && r != -EFBIG)
-                return error_set(c->err, r, MSG(CANNOT_READ, "can't read %s: %s"), f->manifest, strerror(-r));
-        if (r >= 0)
-                r = json_parse(text, len, &parsed);
-        if (r >= 0)
-                r = manifest_from_json(parsed, ret);
-        if (r == -EOPNOTSUPP)
-                return error_set(c->err, r,
-                                 MSG(BACKUP_OF_LATER_RELEASE, "%s is from a later release: upgrade this node"),
-                                 f->manifest);
-        if (r == -ENOMEM)
-                return error_oom(c->err);
-        if (r < 0 || !guest_backup_name_parse(f->manifest, &name) || !str_eq(name.uuid, ret->uuid))
-                return error_set(c->err, -EBADMSG, MSG(INVALID_MANIFEST, "%s is not a valid manifest of that guest"),
-                                 f->manifest);
-        return 0;
-}
-
-static int check_file_size(Call *c, const BackupFiles *f, const ManifestDisk *disk)
-{
-        AUTO(freep) char *path = backup_files_name_disk(f, disk->slot, false);
-        struct stat st;
-
-        if (lstat(path, &st) < 0)
-                return backup_files_fail_read(path, -errno, c->err);
-        if ((uint64_t) st.st_size != disk->file_size)
-                return error_set(c->err, -EBADMSG, MSG(BACKUP_FILE_HAS_SIZE, "%s has %ju bytes instead of %ju"), path,
-                                 (uintmax_t) st.st_size, (uintmax_t) disk->file_size);
-        return 0;
-}
 
 static int add_small_file(Call *c, const BackupFiles *f, const ManifestFile *file, json_object *files)
 {
@@ -271,9 +243,8 @@ int call_backup_read(Call *c)
         AUTO_JSON *reply = JSON_OBJECT(J_VALUE("files", json_empty_object()));
 
         TRY(backup_files_find(c, &f));
-        TRY(read_manifest(c, &f, &m));
-        VEC_EACH (disk, &m.disks)
-                TRY(check_file_size(c, &f, disk));
+        TRY(backup_files_read_manifest(c, &f, &m));
+        TRY(backup_files_check(c, &f, &m));
         VEC_EACH (file, &m.files)
                 TRY(add_small_file(c, &f, file, json_get(reply, "files")));
         JSON_SET(reply, J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &m))));

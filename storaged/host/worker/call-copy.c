@@ -32,6 +32,7 @@ static void add_checksum(StrBuf *b, const char *key, const CopySum *sum)
 void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
 {
         add_checksum(b, "checksum", sum);
+        call_add_text(b, "source-hash", sum->kind == CHECKSUM_XXH64 ? "xxh64" : "xxh3");
         jsonw_key(b, "resume");
         jsonw_object_begin(b);
         call_add_uint(b, "offset", read_back->offset);

@@ -141,6 +141,7 @@ int call_backup_publish(Call *c);
 int call_backup_discard(Call *c);
 int call_backup_read(Call *c);
 int call_backup_mark(Call *c);
+int call_backup_list(Call *c);
 
 /* call-backup-disk.c */
 int call_backup_write(Call *c);

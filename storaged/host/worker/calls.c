@@ -100,6 +100,7 @@ static const struct {
         { CALL(backup_discard, path), true },
         { CALL(backup_read, path), true },
         { CALL(backup_mark, path), true },
+        { CALL(backup_list, path), true },
         { CALL(backup_send, path), true },
         { CALL(upload, upload), true },
         { CALL(partial_append, partial), true },

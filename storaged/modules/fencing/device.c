@@ -166,6 +166,42 @@ static int add_section(json_object *devices, const Section *s)
         return json_add_new(devices, s->id, TAKE(device));
 }
 
+int devices_list_ignored(const char *text, size_t len, IgnoredLines *ret)
+{
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        AUTO_JSON *nodes = json_empty_object();
+
+        TRY(section_edit_begin(&e, text, len, 0));
+        /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
+        for (const SectionWarning *w = e.file.warnings; w < e.file.warnings + e.file.n_warnings; w++)
+                if (!w->is_harmless)
+                        TRY(ignored_add(ret, w->line,
+                                        MSG(FENCE_DEVICE_LINE_IGNORED, "this line is ignored: write '%s: NODE', and "
+                                                                       "indent its properties directly below it"),
+                                        SECTION_TYPE));
+        for (const Section *s = e.file.sections; s < e.file.sections + e.file.n_sections; s++) {
+                AUTO_JSON *keys = json_empty_object();
+
+                if (!str_eq(s->type, SECTION_TYPE) || json_get(nodes, s->id)) {
+                        TRY(ignored_add(ret, s->line,
+                                        MSG(FENCE_DEVICE_SECTION_IGNORED,
+                                            "this section is ignored: each node has one section of the type '%s'"),
+                                        SECTION_TYPE));
+                        continue;
+                }
+                JSON_SET(nodes, J_BOOL01(s->id, true));
+                for (const SectionPair *p = s->pairs; p < s->pairs + s->n_pairs; p++) {
+                        if (json_get(keys, p->key))
+                                TRY(ignored_add(
+                                        ret, (unsigned) json_get_uint(keys, p->key, 0),
+                                        MSG(FENCE_DEVICE_LINE_REPLACED, "this line is ignored: line %u replaces it"),
+                                        p->line));
+                        JSON_SET(keys, J_UINT(p->key, p->line));
+                }
+        }
+        return 0;
+}
+
 int devices_parse(const char *text, size_t len, json_object **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };

@@ -6,6 +6,7 @@
  */
 #include <storaged/error.h>
 
+#include "base/ignored.h"
 #include "base/str.h"
 #include "wire/json.h"
 
@@ -28,6 +29,8 @@ typedef struct DeviceEdit {
  * Returns 0 or -ENOMEM.
  */
 int devices_parse(const char *text, size_t len, json_object **ret);
+/* Adds the lines that devices_parse() ignores to `ret`. Returns 0 or -ENOMEM. */
+int devices_list_ignored(const char *text, size_t len, IgnoredLines *ret);
 /* Appends the changed file to `to`. */
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err);
 

@@ -35,6 +35,9 @@ static int read_devices(Job *j, json_object **ret, struct storaged_error *err)
         size_t len = 0;
 
         TRY(job_read_file(j, &devices_file, &text, &len, err));
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        if (devices_list_ignored(text, len, &ignored) >= 0)
+                ignored_report(FENCE_DEVICES_FILE, &ignored);
         return devices_parse(text, len, ret) < 0 ? error_oom(err) : 0;
 }
 

@@ -77,7 +77,8 @@ static int find_guest(Job *j, Backup *b, struct storaged_error *err)
 {
         const char *name = b->spec->guest;
 
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &b->guests, err));
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name, .is_one_domain = true },
+                               &b->guests, err));
         b->guest = inventory_find_named(&b->guests, name);
         if (!b->guest)
                 return error_set(err, -ENOENT,
@@ -109,19 +110,37 @@ static int fail_changed(const Backup *b, struct storaged_error *err)
                 b->guest->id);
 }
 
+/* Keeps a disk that the guest does not have out of the backup's name. */
+static int drop_idle_exclusions(Job *j, Backup *b, struct storaged_error *err)
+{
+        AUTO(freep) char *excluded = strlist_join(&b->manifest.excluded, ",");
+
+        VEC_EACH (slot, &b->exclusion.slots)
+                if (!strlist_has(&b->manifest.excluded, *slot))
+                        job_log(j, "warning: the guest has no disk %s to leave out", *slot);
+        exclusion_deinit(&b->exclusion);
+        b->exclusion = (Exclusion) { 0 };
+        return exclusion_parse(excluded, &b->exclusion, err);
+}
+
 static int describe_first(Job *j, Backup *b, struct storaged_error *err)
 {
         TRY(describe(j, b, &b->description, err));
         if (json_get_bool(b->description, "active", false) != b->guest->is_running)
                 return fail_changed(b, err);
-        if (json_count_rows(json_get(b->description, "disks")) == 0)
-                return error_set(err, -EINVAL, MSG(GUEST_HAS_NO_DISK_TO_SAVE, "guest %s has no disk to back up"),
-                                 b->guest->id);
         JSON_EACH (slot, json_get(b->description, "excluded")) {
                 strlist_append(&b->manifest.excluded, json_object_get_string(slot));
                 job_log(j, "%s is excluded from the backup", json_object_get_string(slot));
         }
-        return 0;
+        JSON_EACH (secret, json_get(b->description, "secrets")) {
+                strlist_append(&b->manifest.secrets, json_object_get_string(secret));
+                job_log(j,
+                        "warning: the guest needs libvirt's secret '%s', which is in no backup: keep its value "
+                        "elsewhere",
+                        json_object_get_string(secret));
+        }
+        b->manifest.has_autostart = json_get_bool(b->description, "autostart", false);
+        return drop_idle_exclusions(j, b, err);
 }
 
 /* Reads the definition and the firmware files again, once the instant of the disks is fixed. */
@@ -149,6 +168,7 @@ static int choose_name(Job *j, Backup *b, struct storaged_error *err)
                 TRY(job_sleep(j, 100 * USEC_PER_MSEC, err));
         state->last_time = m->time;
         m->version = MANIFEST_VERSION;
+        m->job = xstrdup(b->spec->job ?: MANIFEST_BY_HAND);
         m->name = xstrdup(b->guest->name);
         m->node = xstrdup(job_get_core(j)->node);
         m->was_running = b->guest->is_running;
@@ -171,9 +191,13 @@ static int copy_disk(Job *j, Backup *b, json_object *disk, struct storaged_error
                 JSON_SET(write.args, J_VALUE("source", JSON_OBJECT(J_STRING("socket", b->pull.socket))));
                 TRY(job_backup_copy(j, &write, err));
         } else {
-                TRY(job_stopped_copy_disk(j, disk, &write, err));
+                TRY(job_stopped_copy_disk(j, b->guest, disk, &write, err));
         }
         TRY(json_struct_read(manifest_disk_fields, write.answer, &written, err));
+        (void) snprintf(written.format, sizeof(written.format), "%s", json_get_string(disk, "format"));
+        written.is_encrypted = json_get(disk, "encrypted");
+        if (written.is_encrypted)
+                b->manifest.version = MANIFEST_VERSION_ENCRYPTED;
         VEC_APPEND(&b->manifest.disks, written);
         return 0;
 }
@@ -208,9 +232,13 @@ static int copy_running(Job *j, Backup *b, struct storaged_error *err)
                 TRY(check_not_changing(j, disk, err));
                 json_array_append(slots, json_string(json_get_string(disk, "slot")));
         }
+        if (json_count_rows(slots) == 0)
+                return describe_again(j, b, err);
         b->pull = (PullBackup) { b->guest, slots, copy_disks, b };
         TRY(job_pull_backup(j, &b->pull, err));
         b->manifest.was_frozen = b->pull.was_frozen;
+        if (*b->pull.freeze_failure)
+                b->manifest.freeze_failure = xstrdup(b->pull.freeze_failure);
         return 0;
 }
 
@@ -295,14 +323,14 @@ static int fail_yielded(const Backup *b, struct storaged_error *err)
 
 int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        AUTO(backup_deinit) Backup b = { spec, .active.is_scheduled = spec->is_scheduled };
+        AUTO(backup_deinit) Backup b = { spec, .active.is_scheduled = spec->job };
         Core *c = job_get_core(j);
         int r;
 
         TRY(guest_backup_check(c, spec, err));
         TRY(exclusion_parse(spec->excluded, &b.exclusion, err));
         TRY(find_guest(j, &b, err));
-        if (spec->is_scheduled && backup_get_postponement(c, b.guest->name, b.guest->uuid) > now_usec())
+        if (spec->job && backup_get_postponement(c, b.guest->name, b.guest->uuid) > now_usec())
                 return fail_yielded(&b, err);
         active_backup_enter(&b.active, j, b.guest);
         r = back_up(j, &b, err);

@@ -10,7 +10,7 @@ typedef struct BackupSpec {
         const char *user;
         const char *excluded; /* the slots of disks to leave out, separated by commas; or NULL */
         int64_t bwlimit;      /* as in LimitSpec */
-        bool is_scheduled;    /* the backup gives way to a migration or a shutdown of the guest */
+        const char *job;      /* NULL by hand. A job's backup gives way to a migration or a shutdown of the guest */
 } BackupSpec;
 
 /* Fails if this node can't make such a backup now, whichever guest it is of. Does no I/O. */

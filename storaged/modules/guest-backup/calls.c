@@ -12,6 +12,7 @@
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
+#include "wire/backup-name.h"
 #include "wire/json-literal.h"
 
 #define SILENCE_USEC (120 * USEC_PER_SEC)
@@ -204,4 +205,19 @@ int job_backup_stream(Job *j, BackupCall *from, BackupCall *to, struct storaged_
         closep(&s.fds[0]);
         closep(&s.fds[1]);
         return r;
+}
+
+/* --- listing */
+
+int job_backups_find(Job *j, const char *storage, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        char file[GUEST_BACKUP_NAME_SIZE];
+
+        guest_backup_name_format("any", "00000000-0000-0000-0000-000000000000", 0, "", file);
+        AUTO(freep) char *volid = xasprintf("%s:backup/%s", storage, file);
+        AUTO(backup_call_deinit) BackupCall call = { "backup_list", volid, args };
+
+        TRY(job_backup_call(j, &call, err));
+        *ret = TAKE(call.answer);
+        return 0;
 }

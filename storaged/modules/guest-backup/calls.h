@@ -26,3 +26,5 @@ int job_backup_copy(Job *j, BackupCall *call, struct storaged_error *err);
 int job_backup_stream(Job *j, BackupCall *from, BackupCall *to, struct storaged_error *err);
 /* Tells the rest of the daemon that the volume was created, and that its storage's figures are out of date. */
 void backup_announce_volume(Core *c, const char *volid);
+/* Finds backups as host/worker/call-backup-list.c describes. Takes ownership of `args`. */
+int job_backups_find(Job *j, const char *storage, json_object *args, json_object **ret, struct storaged_error *err);

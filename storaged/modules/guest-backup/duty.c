@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define SUCCESS_PAUSE_USEC (5 * USEC_PER_SEC) /* until the listing certainly has the new backup */
 #define BUSY_PAUSE_USEC (30 * USEC_PER_SEC)
@@ -21,6 +22,8 @@ void duty_deinit(Duty *d)
         free(d->name);
         free(d->node);
         free(d->reason);
+        free(d->freeze_failure);
+        free(d->secrets);
 }
 
 void duties_deinit(Duties *duties)
@@ -78,6 +81,18 @@ void duty_judge(Duty *d, const Calendar *schedule, int64_t grace_s, int64_t now)
         d->state = d->n_failures > 0 || now - due >= grace_s ? DUTY_OVERDUE : DUTY_DUE;
 }
 
+void duty_note_backup(Duty *d, int64_t time, json_object *row)
+{
+        AUTO(strlist_deinit) StrList secrets = STRLIST_INIT;
+
+        JSON_EACH (secret, json_get(row, "secrets"))
+                strlist_append(&secrets, json_object_get_string(secret));
+        d->newest = time;
+        str_assign(&d->freeze_failure, json_get_string(row, "freeze-failure"));
+        free(d->secrets);
+        d->secrets = secrets.n > 0 ? strlist_join(&secrets, ", ") : NULL;
+}
+
 void duty_note_attempt(Duty *d, int code, const char *reason, uint64_t now_usec)
 {
         uint64_t pause_usec = SUCCESS_PAUSE_USEC;
@@ -104,5 +119,5 @@ json_object *duty_to_json(const Duty *d)
                            J_STRING("job", d->job), J_STRING("storage", d->storage),
                            J_STRING("state", states[d->state]), J_IF(d->newest > 0, J_INT("newest", d->newest)),
                            J_IF(d->due_since != CALENDAR_NEVER, J_INT("due-since", d->due_since)),
-                           J_STRING("reason", d->reason));
+                           J_STRING("reason", d->reason), J_STRING("freeze-failure", d->freeze_failure));
 }

@@ -23,6 +23,8 @@ typedef struct Duty {
         int64_t watched_since;      /* when this node began to watch the duty */
         bool is_listed;             /* the guest's backups were listed, now or earlier */
         int64_t newest;             /* the time of the newest good backup in that list; 0 if there is none */
+        char *freeze_failure;       /* why the guest was not frozen for that backup, or NULL */
+        char *secrets;              /* libvirt's secrets that a restore of that backup needs, or NULL */
 
         /* This node's attempts since the backup became due. */
         unsigned n_failures;
@@ -44,6 +46,8 @@ Duty *duties_find(const Duties *duties, const Duty *key);
 
 /* Decides the duty's state. `grace_s` is how long a backup may be due before it is overdue. */
 void duty_judge(Duty *d, const Calendar *schedule, int64_t grace_s, int64_t now);
+/* Records the newest backup. `row` is that of job_backups_find(). */
+void duty_note_backup(Duty *d, int64_t time, json_object *row);
 /* Records an attempt that has ended with `code`, and sets the time of the next one. `reason` is the error's text. */
 void duty_note_attempt(Duty *d, int code, const char *reason, uint64_t now_usec);
 /* Returns the duty as a new BackupDuty of the API. */

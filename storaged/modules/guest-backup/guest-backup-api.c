@@ -11,6 +11,8 @@
 #include "modules/guest-backup/verify.h"
 #include "modules/guest/guest-permission.h"
 #include "wire/backup-name.h"
+#include "wire/json-literal.h"
+#include "wire/packed.h"
 
 static int require_on_storage(const Request *r, Privileges any, const char *storage, struct storaged_error *err)
 {
@@ -71,6 +73,27 @@ static int run_verify(Job *j, Request *r, json_object **ret, struct storaged_err
 
 static const ParamSpec verify_params[] = { BWLIMIT_PARAM, { 0 } };
 
+/* --- reading the definition */
+
+static int read_definition(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(stored_backup_deinit) StoredBackup backup = { 0 };
+        AUTO(freep) char *data = NULL, *text = NULL;
+        size_t len = 0;
+
+        TRY(backup_check_volid(request_get(r, "volume"), err));
+        TRY(job_stored_backup_read(j, request_get(r, "volume"), &backup, err));
+        TRY(packed_decode(json_get_string(backup.files, "xml") ?: "", &data, &len));
+        text = xstrndup(data, len);
+        *ret = json_string(text);
+        return 0;
+}
+
+static const ParamSpec definition_params[] = {
+        { .name = "volume", .flags = PARAM_REQUIRED, .max_length = 1024, .description = "The backup's volume id." },
+        { 0 },
+};
+
 /* --- restoring */
 
 /* A definition can give its guest any file or device of the node, so only root may define one from a file. */
@@ -108,11 +131,13 @@ static const ParamSpec restore_params[] = {
         OPTION(RestoreSpec, storage, "storage", PARAM_STRING, "The storage that gets the disks.",
                .flags = PARAM_REQUIRED, .complete = "storage"),
         OPTION(RestoreSpec, name, "name", PARAM_STRING,
-               "A new name, with which the guest also gets a new UUID and new MAC addresses.", .max_length = 200),
-        OPTION(RestoreSpec, format, "format", PARAM_ENUM, "The format of the disks; default: the storage's.",
-               .values = formats),
+               "Another name, with which the guest also gets a new UUID and new MAC addresses.", .max_length = 200),
+        OPTION(RestoreSpec, format, "format", PARAM_ENUM,
+               "The format of the disks; default: the storage's, or qcow2 as before.", .values = formats),
         OPTION(RestoreSpec, vmid, "vmid", PARAM_VMID, "The number in the names of the disks; default: a free one."),
         OPTION(RestoreSpec, is_disks_only, "disks-only", PARAM_BOOLEAN, "Only create the disks, and define no guest."),
+        OPTION(RestoreSpec, disks, "disks", PARAM_STRING, "With disks-only: only these disks, such as vda.",
+               .flags = PARAM_LIST),
         OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
         { 0 },
 };
@@ -126,6 +151,9 @@ const Route guest_backup_routes[] = {
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Compares the backup of a libvirt guest with its checksums, and marks it if it is damaged.",
           .job = { "verifybackup", "", run_verify } },
+        { "GET", "/nodes/{node}/guests/backup-definition", definition_params, .permission = PERMIT_ROOT,
+          .description = "The definition in the backup of a libvirt guest. It may have the passwords of consoles.",
+          .job = { "extractconfig", "", read_definition } },
         { "POST", "/nodes/{node}/guests/restore", restore_params,
           .permission = PERMIT_IF(permit_restore, "root@pam; with disks-only, Datastore.Allocate on both storages"),
           .description = "Restores a libvirt guest from its backup, onto new volumes.",

@@ -8,12 +8,14 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/guest-backup/calls.h"
+#include "modules/guest-backup/findings.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/scheduler.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define ITERATIONS_DEFAULT 10
+#define SURVEY_WAIT_USEC (3 * USEC_PER_SEC)
 
 static int64_t get_time(void)
 {
@@ -27,14 +29,44 @@ static bool shows_job(const Request *r, json_object *job)
         return !json_get(job, "storage") || storage_is_visible(r, json_get_string(job, "storage"));
 }
 
+/* Waits briefly for the survey that a change of the jobs has begun, so that the next command shows its result. */
+static int await_survey(Job *j, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + SURVEY_WAIT_USEC;
+
+        while (background_task_is_running(job_get_core(j), &backup_scheduler_background_task) && now_usec() < end_usec)
+                TRY(job_sleep(j, 20 * USEC_PER_MSEC, err));
+        return 0;
+}
+
+/* The warnings name guests and volumes, so they are only for a user who may back up all guests. */
+static void add_warnings(const Request *r, const char *id, json_object *row)
+{
+        const Survey *survey = &guest_backup_module_state(r->core)->survey;
+        const BackupJob *job = backup_jobs_find(&survey->jobs, id);
+
+        if (!job || access_require(r->core, r->user, PRIV_VM_BACKUP, "/vms", NULL, NULL) < 0)
+                return;
+        VEC_EACH (text, &job->doubts)
+                json_array_append(json_ensure(row, "warnings", json_array), json_string(*text));
+        if (survey->stray.n > 0)
+                json_array_append(json_ensure(row, "warnings", json_array), json_string(survey->stray.items[0]));
+}
+
 static int list_jobs(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO(backup_jobs_deinit) BackupJobs jobs = { 0 };
 
-        TRY(job_backup_jobs_read(j, &jobs, err));
+        TRY(job_backup_jobs_read(j, &jobs, NULL, err));
+        TRY(await_survey(j, err));
         *ret = json_array();
-        VEC_EACH (job, &jobs)
-                json_array_append(*ret, backup_job_to_json(job, get_time()));
+        VEC_EACH (job, &jobs) {
+                json_object *row = backup_job_to_json(job, get_time());
+
+                json_array_append(*ret, row);
+                if (!job->error)
+                        add_warnings(r, job->id, row);
+        }
         rows_keep(r, *ret, shows_job);
         return 0;
 }
@@ -53,16 +85,17 @@ static bool shows_duty(const Request *r, json_object *duty)
         return shows_job(r, duty) && guest_is_visible(r, json_get_string(duty, "guest"), duty);
 }
 
-static void list_duties(Request *r)
+static int list_duties(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         Survey *survey = &guest_backup_module_state(r->core)->survey;
-        json_object *rows = json_array();
 
+        TRY(await_survey(j, err));
         survey_judge(survey);
+        *ret = json_array();
         VEC_EACH (duty, &survey->duties)
-                json_array_append(rows, duty_to_json(duty));
-        rows_keep(r, rows, shows_duty);
-        request_reply_take(r, rows);
+                json_array_append(*ret, duty_to_json(duty));
+        rows_keep(r, *ret, shows_duty);
+        return 0;
 }
 
 static bool is_in_a_job(const BackupJobs *jobs, const Guest *g)
@@ -83,7 +116,7 @@ static int list_guests_without_job(Job *j, Request *r, json_object **ret, struct
         AUTO(backup_jobs_deinit) BackupJobs jobs = { 0 };
         AUTO(inventory_deinit) Inventory guests = { 0 };
 
-        TRY(job_backup_jobs_read(j, &jobs, err));
+        TRY(job_backup_jobs_read(j, &jobs, NULL, err));
         if (!pve_is_host(r->core))
                 TRY(job_survey_list_guests(j, &guests, err));
         *ret = json_array();
@@ -160,7 +193,7 @@ static int check_edited(const Request *r, const StrBuf *text, struct storaged_er
         const char *node = request_get(r, "node");
         const BackupJob *job;
 
-        if (backup_jobs_parse(text->data, text->len, &jobs) < 0)
+        if (backup_jobs_parse(text->data, text->len, &jobs, NULL) < 0)
                 return error_oom(err);
         job = backup_jobs_find(&jobs, request_get(r, "id"));
         TRY(access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", job->storage, err));
@@ -191,6 +224,8 @@ static int edit_job(Job *j, Request *r, json_object **ret, struct storaged_error
                                  MSG(PVE_RUNS_BACKUP_JOBS,
                                      "this node runs Proxmox VE: manage the backup jobs with its own tools"));
         TRY(job_edit_file(j, &backup_jobs_file, edit_text, r, err));
+        if (r->route->op != BACKUP_JOB_SET || request_get(r, "exclude-disks"))
+                TRY(job_findings_renew_exclusions(j, request_get(r, "id"), err));
         background_task_begin(r->core, &backup_scheduler_background_task);
         return 0;
 }
@@ -271,7 +306,7 @@ const Route backup_job_routes[] = {
           .description = "Removes a backup job. Its backups stay.", .job = { "remove", "{id}", edit_job } },
         { "GET", "/cluster/backup-info/guests", AUDIT,
           .description = "Whether the backup of each job's guests is due, as this node saw it in the last minute.",
-          .handler = list_duties },
+          .job = { "list", "backup-duties", list_duties } },
         { "GET", "/cluster/backup-info/not-backed-up", .flags = ROUTE_ANY_PROPERTY, .permission = PERMIT_FILTERED,
           .description = "The libvirt guests that no enabled backup job selects.",
           .job = { "list", "not-backed-up", list_guests_without_job } },

@@ -86,6 +86,7 @@ static int read_selection(BackupJob *job, struct storaged_error *err)
 static int read_job(BackupJob *job, struct storaged_error *err)
 {
         int64_t grace_minutes = BACKUP_JOB_GRACE_MINUTES;
+        bool removes = true;
 
         job->is_enabled = true;
         job->bwlimit = LIMIT_UNSET;
@@ -93,6 +94,8 @@ static int read_job(BackupJob *job, struct storaged_error *err)
         job->node = json_get_string(job->pairs, "node");
         job->retention = json_get_string(job->pairs, "prune-backups");
         TRY(read_flag(job, "enabled", &job->is_enabled, err));
+        TRY(read_flag(job, "remove", &removes, err));
+        job->keeps_all = !removes;
         TRY(calendar_parse(json_get_string(job->pairs, "schedule") ?: "", &job->calendar, err));
         if (!job->storage || !storage_id_is_valid(job->storage, strlen(job->storage)))
                 return error_set_param(err, -EINVAL, "storage",
@@ -105,6 +108,67 @@ static int read_job(BackupJob *job, struct storaged_error *err)
         return read_selection(job, err);
 }
 
+/* The keys that a job obeys, and those of Proxmox VE that change nothing in what is saved or kept. */
+static bool is_accounted_for(const SectionPair *pair)
+{
+        static const char *const keys[] = {
+                "all",
+                "bwlimit",
+                "comment",
+                "enabled",
+                "exclude",
+                "exclude-disks",
+                "node",
+                "overdue-after",
+                "prune-backups",
+                "remove",
+                "schedule",
+                "storage",
+                "vmid",
+                "compress",
+                "fleecing",
+                "ionice",
+                "lockwait",
+                "notes-template",
+                "pbs-change-detection-mode",
+                "performance",
+                "pigz",
+                "quiet",
+                "repeat-missed",
+                "stdexcludes",
+                "tmpdir",
+                "zstd",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (str_eq(pair->key, keys[i]))
+                        return true;
+        if (str_eq(pair->key, "mode"))
+                return str_eq(pair->value, "snapshot");
+        if (str_eq(pair->key, "protected"))
+                return str_eq(pair->value, "0");
+        /* Failures raise alarms, which go to the cluster's notification targets. */
+        return str_skip(pair->key, "notification-") || str_skip(pair->key, "mail");
+}
+
+static void add_pair(BackupJob *job, const SectionPair *pair)
+{
+        AUTO(freep) char *doubt = NULL;
+        char key[64];
+
+        (void) str_show(pair->key, strlen(pair->key), key, sizeof(key));
+        if (json_get(job->pairs, pair->key))
+                doubt = xasprintf(MSG(JOB_KEY_TWICE, "line %u replaces an earlier '%s': write one line"), pair->line,
+                                  key);
+        else if (!is_accounted_for(pair) || pair->value_len != strlen(pair->value))
+                doubt = xasprintf(
+                        MSG(JOB_KEY_NOT_OBEYED, "storaged does not obey '%s' in line %u: correct or remove that line"),
+                        key, pair->line);
+        if (doubt)
+                strlist_append(&job->doubts, doubt);
+        JSON_SET(job->pairs, J_STRING(pair->key, pair->value));
+}
+
 static void job_deinit(BackupJob *job)
 {
         free(job->id);
@@ -113,6 +177,7 @@ static void job_deinit(BackupJob *job)
         strlist_deinit(&job->guests);
         strlist_deinit(&job->excluded);
         strlist_deinit(&job->excluded_disks);
+        strlist_deinit(&job->doubts);
 }
 
 /* Fills a zeroed job, which needs job_deinit() even if it is invalid. */
@@ -121,7 +186,7 @@ static int job_from_section(const Section *s, BackupJob *ret, struct storaged_er
         ret->id = xstrdup(s->id);
         ret->pairs = json_empty_object();
         for (size_t i = 0; i < s->n_pairs; i++)
-                JSON_SET(ret->pairs, J_STRING(s->pairs[i].key, s->pairs[i].value));
+                add_pair(ret, &s->pairs[i]);
         return read_job(ret, err);
 }
 
@@ -142,9 +207,30 @@ const BackupJob *backup_jobs_find(const BackupJobs *jobs, const char *id)
         return NULL;
 }
 
-int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret)
+static void list_stray_lines(const SectionFile *file, StrList *ret)
+{
+        for (const SectionWarning *w = file->warnings; w < file->warnings + file->n_warnings; w++) {
+                AUTO(freep) char *text = xasprintf(MSG(AT_LINE_OF_JOBS, "line %u: %s"), w->line, w->text);
+
+                if (!w->is_harmless)
+                        strlist_append(ret, text);
+        }
+        for (const Section *s = file->sections; s < file->sections + file->n_sections; s++) {
+                AUTO(freep) char *text = NULL;
+
+                if (str_eq(s->type, SECTION_TYPE) || str_eq(s->type, "realm-sync"))
+                        continue;
+                text = xasprintf(
+                        MSG(UNKNOWN_TYPE_OF_JOB, "line %u: there are no jobs of the type '%.64s': write 'vzdump'"),
+                        s->line, s->type);
+                strlist_append(ret, text);
+        }
+}
+
+int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret, StrList *stray)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        AUTO_JSON *ids = json_empty_object();
 
         TRY(section_edit_begin(&e, text, len, 0));
         for (size_t i = 0; i < e.file.n_sections; i++) {
@@ -156,10 +242,13 @@ int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret)
                         continue;
                 if (job_from_section(s, &job, &why) < 0)
                         job.error = xstrdup(why.text);
-                else if (backup_jobs_find(ret, job.id))
+                else if (json_get(ids, job.id))
                         job.error = xstrdup(MSG(JOB_ID_TWICE, "an earlier job has the same id"));
+                JSON_SET(ids, J_BOOL01(job.id, true));
                 VEC_APPEND(ret, job);
         }
+        if (stray)
+                list_stray_lines(&e.file, stray);
         return 0;
 }
 

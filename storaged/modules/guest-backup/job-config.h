@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Reads and edits the backup jobs in jobs.cfg, which are sections of the type `vzdump` as in Proxmox VE. Other sections
- * and unknown keys are left as they are. Does no I/O; fuzzed.
+ * Reads and edits the backup jobs in jobs.cfg, which are sections of the type `vzdump` as in Proxmox VE. An edit leaves
+ * other sections and unknown keys as they are. Does no I/O; fuzzed.
  */
 #include "base/vec.h"
 #include "wire/config/calendar.h"
@@ -23,13 +23,18 @@ typedef struct BackupJob {
         StrList excluded_disks;   /* GUEST:SLOT */
         int64_t bwlimit;          /* as in LimitSpec */
         int64_t grace_s;          /* how long a backup may be due before it is overdue */
+        bool keeps_all;           /* `remove 0`: the job never prunes */
+        StrList doubts;           /* what the job's text says and the job does not do */
 } BackupJob;
 
 typedef VEC(BackupJob) BackupJobs;
 
 void backup_jobs_deinit(BackupJobs *jobs);
-/* Appends the jobs of the file, including the invalid ones. Returns 0 or -ENOMEM. */
-int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret);
+/*
+ * Appends the jobs of the file, including the invalid ones. `stray` may be NULL, and gets a text for each line that is
+ * ignored and belongs to no job. Returns 0 or -ENOMEM.
+ */
+int backup_jobs_parse(const char *text, size_t len, BackupJobs *ret, StrList *stray);
 /* Returns the job with this id, borrowed, or NULL. */
 const BackupJob *backup_jobs_find(const BackupJobs *jobs, const char *id);
 

@@ -7,6 +7,7 @@
 
 #define OVERDUE_ALARM "backup-overdue"
 #define JOB_ALARM "backup-job"
+#define JOB_PROBLEMS_MAX 100
 
 static const char *explain(Problems *list, const Duty *d)
 {
@@ -33,33 +34,75 @@ static void report_overdue(Problems *list, const Duty *d)
                     d->name, d->job, explain(list, d));
 }
 
-static bool has_duty(const Survey *survey, const BackupJob *job, const char *guest)
-{
-        VEC_EACH (d, &survey->duties)
-                if (str_eq(d->job, job->id) && (str_eq(d->name, guest) || str_eq(d->uuid, guest)))
-                        return true;
-        return false;
-}
-
-/* Reports an invalid job, and each guest that the job names in vain, as it does after the guest was renamed. */
-static void check_job(Problems *list, const Survey *survey, const BackupJob *job)
+/* Reports an invalid job, and what else it says and does not do. Returns the number of problems. */
+static size_t check_job(Problems *list, const BackupJob *job)
 {
         Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .object = job->id,
                       .remedy = problem_text(list, MSG(CORRECT_BACKUP_JOB, "correct it with `pvesm backup-job set %s`"),
                                              job->id),
                       .alarm = { JOB_ALARM, .is_shared = true } };
+        AUTO(freep) char *doubts = strlist_join(&job->doubts, "; ");
 
-        if (job->error) {
+        if (job->error)
                 problem_add(list, &p, MSG(BACKUP_JOB_INVALID, "the backup job '%s' is invalid, and does not run: %s"),
                             job->id, job->error);
-                return;
+        else if (job->doubts.n > 0)
+                problem_add(list, &p,
+                            MSG(BACKUP_JOB_IN_DOUBT,
+                                "the backup job '%s' does not do all that it says, and so prunes nothing: %s"),
+                            job->id, doubts);
+        return job->error || job->doubts.n > 0;
+}
+
+static void check_jobs(Problems *list, const Survey *survey)
+{
+        const Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .object = "jobs.cfg",
+                            .remedy = MSG(CORRECT_JOBS_FILE, "correct /etc/pve/jobs.cfg"),
+                            .alarm = { JOB_ALARM, .is_shared = true } };
+        AUTO(freep) char *stray = strlist_join(&survey->stray, "; ");
+        size_t n = 0;
+
+        if (survey->stray.n > 0)
+                problem_add(list, &p,
+                            MSG(JOBS_FILE_HAS_STRAY_LINES,
+                                "jobs.cfg has lines that belong to no job, and so no job prunes: %s"),
+                            stray);
+        VEC_EACH (job, &survey->jobs) {
+                if (n == JOB_PROBLEMS_MAX) {
+                        problem_add(list,
+                                    &(Problem) { p.code, p.severity, .object = p.object,
+                                                 .remedy = "see `pvesm backup-job list`" },
+                                    MSG(MORE_JOBS_NOT_CHECKED, "only the first %zu broken backup jobs are shown"), n);
+                        return;
+                }
+                if (job->is_enabled)
+                        n += check_job(list, job);
         }
-        VEC_EACH (guest, &job->guests) {
-                p.alarm.detail = *guest;
-                if (!has_duty(survey, job, *guest))
-                        problem_add(list, &p,
-                                    MSG(BACKUP_JOB_LACKS_GUEST, "the backup job '%s' finds no libvirt guest '%s'"),
-                                    job->id, *guest);
+}
+
+static void report_secrets(Problems *list, const Duty *d)
+{
+        const Problem p = { "BACKUP_NEEDS_SECRET", SEVERITY_WARNING, .object = d->name,
+                            .remedy =
+                                    MSG(KEEP_SECRET_ELSEWHERE, "keep its value in a safe place outside the cluster") };
+
+        problem_add(list, &p,
+                    MSG(BACKUP_LACKS_SECRET,
+                        "the backups of guest %s by the job '%s' can't be restored without libvirt's secret %s"),
+                    d->name, d->job, d->secrets);
+}
+
+static void report_orphans(Problems *list, json_object *orphans)
+{
+        json_object_object_foreach (orphans, name, volid) {
+                const Problem p = { "BACKUP_OF_EARLIER_GUEST", SEVERITY_WARNING, .object = name,
+                                    .remedy = MSG(FREE_OR_PROTECT_BACKUPS,
+                                                  "free them, or protect the newest one to keep them") };
+
+                problem_add(
+                        list, &p,
+                        MSG(BACKUPS_OF_EARLIER_GUEST, "no job prunes the backups of an earlier guest %s, such as '%s'"),
+                        name, json_object_get_string(volid));
         }
 }
 
@@ -76,10 +119,13 @@ void problems_of_backups(Problems *list)
                 problem_add(list, &p, MSG(CANNOT_RUN_BACKUP_JOBS, "this node can't run the backup jobs: %s"),
                             state->survey_error);
         survey_judge(&state->survey);
-        VEC_EACH (duty, &state->survey.duties)
+        VEC_EACH (duty, &state->survey.duties) {
                 if (duty->state == DUTY_OVERDUE)
                         report_overdue(list, duty);
-        VEC_EACH (job, &state->survey.jobs)
-                if (job->is_enabled)
-                        check_job(list, &state->survey, job);
+                if (duty->secrets)
+                        report_secrets(list, duty);
+        }
+        check_jobs(list, &state->survey);
+        if (state->survey.orphans)
+                report_orphans(list, state->survey.orphans);
 }

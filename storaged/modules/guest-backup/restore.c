@@ -8,18 +8,23 @@
  */
 #include "modules/guest-backup/restore.h"
 
+#include <sys/param.h>
+
 #include "base/alloc.h"
 #include "base/fault.h"
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/storage.h"
 #include "core/volume/volume.h"
 #include "modules/guest-backup/calls.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/verify.h"
+#include "modules/guest-domain/identity.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-domain/ceph-login.h"
 #include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/move/file.h"
 #include "modules/move/name.h"
@@ -37,6 +42,7 @@ typedef struct Restore {
         StrList volids;       /* the new volumes, in the order of the manifest's disks */
         json_object *targets; /* the argument "disks" of the helper's call "backup-define" */
         Limit *limit;
+        char *lacks; /* what this node lacks to start the guest, or NULL */
 } Restore;
 
 static void restore_deinit(Restore *x)
@@ -45,6 +51,7 @@ static void restore_deinit(Restore *x)
         strlist_deinit(&x->volids);
         json_object_put(x->targets);
         (void) limit_free(x->limit);
+        free(x->lacks);
 }
 
 /* --- checking the request */
@@ -76,6 +83,9 @@ int guest_restore_check(Core *c, const RestoreSpec *spec, struct storaged_error 
                 return err->code;
         if (spec->name)
                 TRY(check_name(spec->name, err));
+        if (spec->disks && !spec->is_disks_only)
+                return error_set_param(err, -EINVAL, "disks",
+                                       MSG(DISKS_NEED_DISKS_ONLY, "--disks works only with --disks-only"));
         s = core_find_usable(c, spec->storage, err);
         if (!s)
                 return err->code;
@@ -109,7 +119,7 @@ static void make_uuid(char ret[static DOMAIN_UUID_SIZE])
 static int choose_identity(Restore *x, struct storaged_error *err)
 {
         x->name = x->spec->name ?: x->backup.manifest.name;
-        if (x->spec->name)
+        if (!str_eq(x->name, x->backup.manifest.name))
                 make_uuid(x->uuid);
         else
                 memcpy(x->uuid, x->backup.manifest.uuid, sizeof(x->uuid));
@@ -152,20 +162,26 @@ static void warn_of_host_resources(Job *j, json_object *answer)
 }
 
 /* Defines the guest, or with `is_dry_run` only checks that this would work. */
-static int define(Job *j, const Restore *x, bool is_dry_run, struct storaged_error *err)
+static int define(Job *j, Restore *x, bool is_dry_run, struct storaged_error *err)
 {
+        const bool is_original = str_eq(x->uuid, x->backup.manifest.uuid);
         AUTO_JSON *args = JSON_OBJECT(J_STRING("name", x->name), J_STRING("uuid", x->uuid),
                                       J_VALUE("files", json_object_get(x->backup.files)),
                                       J_VALUE("disks", json_object_get(x->targets)), J_VALUE("excluded", json_array()),
+                                      J_BOOLEAN("autostart", is_original && x->backup.manifest.has_autostart),
                                       J_BOOLEAN("dry-run", is_dry_run));
         AUTO_JSON *answer = NULL;
 
         VEC_EACH (slot, &x->backup.manifest.excluded)
                 json_array_append(json_get(args, "excluded"), json_string(*slot));
         TRY(check_no_such_guest(j, x, err));
-        TRY(job_agent(j, AGENT_LIBVIRT, "backup-define", NULL, args, &answer, err));
+        TRY(job_domain_call(j, "backup-define", NULL, args, &answer, err));
         if (!is_dry_run)
                 warn_of_host_resources(j, answer);
+        if (json_get(answer, "lacks")) {
+                x->lacks = xstrdup(json_get_string(answer, "lacks"));
+                job_log(j, "warning: the guest will not start on this node yet: %s", x->lacks);
+        }
         return 0;
 }
 
@@ -185,7 +201,7 @@ static void grant_disks(Job *j, const Restore *x)
 }
 
 /* The lock keeps two nodes from restoring the same guest at once. */
-static int define_under_lock(Job *j, const Restore *x, struct storaged_error *err)
+static int define_under_lock(Job *j, Restore *x, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
@@ -202,11 +218,74 @@ static int define_under_lock(Job *j, const Restore *x, struct storaged_error *er
 
 /* --- the disks */
 
+/* Drops the disks from the manifest that the user has not asked for. */
+static int choose_disks(Restore *x, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList wanted = STRLIST_INIT, found = STRLIST_INIT;
+        Manifest *m = &x->backup.manifest;
+
+        if (!x->spec->disks)
+                return 0;
+        alloc_check(strlist_split(&wanted, x->spec->disks, ", ") >= 0);
+        VEC_EACH (disk, &m->disks)
+                if (strlist_has(&wanted, disk->slot)) {
+                        strlist_append(&found, disk->slot);
+                        m->disks.items[found.n - 1] = *disk;
+                }
+        m->disks.n = found.n;
+        VEC_EACH (slot, &wanted)
+                if (!strlist_has(&found, *slot))
+                        return error_set_param(err, -ENOENT, "disks",
+                                               MSG(BACKUP_LACKS_DISK, "the backup lacks the disk %s"), *slot);
+        return 0;
+}
+
+/* A qcow2 file stays one, so that the guest can have snapshots as before. Encrypted data is written back as it is. */
+static const char *choose_format(const StorageConfig *s, const RestoreSpec *spec, const ManifestDisk *disk)
+{
+        const bool is_chosen = spec->format || storage_config_get(s, "format");
+        const bool has_qcow2_files = storage_has_files(s) && (s->type->formats & STORAGED_FORMAT_QCOW2);
+
+        if (disk->is_encrypted)
+                return "raw";
+        return !is_chosen && has_qcow2_files && str_eq(disk->format, "qcow2") ? "qcow2" : get_format(s, spec);
+}
+
+/* Returns the least space that a disk takes on the storage. */
+static uint64_t count_space(const StorageConfig *s, const char *format, const ManifestDisk *disk)
+{
+        const Feature *feature = type_find_feature(s->type, format, false);
+
+        if (storage_is_thin(s) && str_eq(format, "qcow2"))
+                return storage_count_thin(s, disk->size, disk->file_size, 1);
+        if (s->type->naming == STORAGED_NAMING_ZFS) /* it may compress the data */
+                return 0;
+        return feature && (feature->current & STORAGED_FEATURE_SPARSEINIT) ? MIN(disk->size, disk->file_size)
+                                                                           : disk->size;
+}
+
+static int check_space(Job *j, const Restore *x, uint64_t needed, struct storaged_error *err)
+{
+        const StorageConfig *s = core_find_usable(job_get_core(j), x->spec->storage, err);
+
+        if (!s)
+                return err->code;
+        const StorageStatus *status = storage_get_status(job_get_core(j), s);
+        if (status->total_bytes == 0 || needed <= status->avail_bytes)
+                return 0;
+        return error_set(err, -ENOSPC,
+                         MSG(RESTORE_NEEDS_SPACE, "the disks need %ju MiB, and storage '%s' has %ju MiB free: free "
+                                                  "some space, or choose another storage"),
+                         (uintmax_t) (needed >> 20), s->id, (uintmax_t) (status->avail_bytes >> 20));
+}
+
+/* Until a volume exists, its target has a made-up path, with which libvirt can already check the definition. */
 static int choose_volumes(Job *j, Restore *x, struct storaged_error *err)
 {
         NameSpec spec = { .vmid = x->spec->vmid };
         char token[STREAM_TOKEN_SIZE], folder[16] = "";
         const StorageConfig *s;
+        uint64_t needed = 0;
 
         if (spec.vmid == 0)
                 TRY(move_choose_vmid(j, &spec.vmid, err));
@@ -214,22 +293,32 @@ static int choose_volumes(Job *j, Restore *x, struct storaged_error *err)
         if (!s)
                 return err->code;
         spec.naming = s->type->naming;
-        spec.format = get_format(s, x->spec);
         if (storage_has_files(s))
                 (void) snprintf(folder, sizeof(folder), "%u/", spec.vmid);
         stream_make_token(token);
         VEC_EACH (disk, &x->backup.manifest.disks) {
-                AUTO(freep) char *label = xasprintf("%s-%.8s", disk->slot, token), *volid = NULL;
+                AUTO(freep) char *label = xasprintf("%s-%.8s", disk->slot, token), *volid = NULL, *path = NULL;
                 char name[DISK_NAME_SIZE];
 
+                if (disk->is_encrypted && !str_eq(disk->format, "raw") && !storage_has_files(s))
+                        return error_set_param(
+                                err, -EINVAL, "storage",
+                                MSG(ENCRYPTED_IMAGE_NEEDS_FILE,
+                                    "disk %s is an encrypted image that grows: choose a directory or a share"),
+                                disk->slot);
+                spec.format = choose_format(s, x->spec, disk);
+                needed += count_space(s, spec.format, disk);
                 name_make(&spec, label, name);
                 volid = xasprintf("%s:%s%s", s->id, folder, name);
+                path = xasprintf("/dev/storaged-restore/%s", name);
                 strlist_append(&x->volids, volid);
                 JSON_SET(x->targets,
-                         J_VALUE(disk->slot, JSON_OBJECT(J_STRING("to", volid), J_STRING("format", spec.format),
-                                                         J_UINT("size", disk->size))));
+                         J_VALUE(disk->slot,
+                                 JSON_OBJECT(J_STRING("to", volid), J_STRING("path", path), J_UINT("size", disk->size),
+                                             J_STRING("format", disk->is_encrypted ? disk->format : spec.format),
+                                             J_IF(disk->is_encrypted, J_BOOL01("encrypted", true)))));
         }
-        return 0;
+        return check_space(j, x, needed, err);
 }
 
 static int import_disk(Job *j, const Restore *x, const ManifestDisk *disk, const char *volid,
@@ -296,6 +385,7 @@ static int prepare(Job *j, Restore *x, struct storaged_error *err)
         TRY(guest_restore_check(job_get_core(j), x->spec, err));
         TRY(job_stored_backup_read(j, x->spec->volid, &x->backup, err));
         TRY(choose_identity(x, err));
+        TRY(choose_disks(x, err));
         TRY(choose_volumes(j, x, err));
         if (!x->spec->is_disks_only) {
                 TRY(job_ceph_login_check(j, x->spec->storage, err));
@@ -304,12 +394,17 @@ static int prepare(Job *j, Restore *x, struct storaged_error *err)
         return job_limit(j, &limit, &x->limit, err);
 }
 
-static int create_guest(Job *j, const Restore *x, Leftovers *leftovers, struct storaged_error *err)
+static int create_guest(Job *j, Restore *x, Leftovers *leftovers, struct storaged_error *err)
 {
+        const Manifest *m = &x->backup.manifest;
+
         for (size_t i = 0; i < x->volids.n; i++)
-                TRY(restore_disk(j, x, &x->backup.manifest.disks.items[i], x->volids.items[i], err));
-        if (x->spec->is_disks_only)
+                TRY(restore_disk(j, x, &m->disks.items[i], x->volids.items[i], err));
+        if (x->spec->is_disks_only) {
+                for (size_t i = 0; i < x->volids.n; i++)
+                        job_disk_identity_note_copy(j, x->volids.items[i], m->uuid, m->disks.items[i].slot);
                 return job_leftovers_keep(j, leftovers, err);
+        }
         TRY(define_under_lock(j, x, err));
         (void) job_leftovers_keep(j, leftovers, err); /* if the record stays, settling it finds the guest */
         return 0;
@@ -338,7 +433,9 @@ int job_guest_restore(Job *j, const RestoreSpec *spec, json_object **ret, struct
         r = create_guest(j, &x, &leftovers, err);
         job_leftovers_settle(j, &leftovers, r);
         TRY(r);
-        if (!spec->is_disks_only)
+        if (x.lacks)
+                job_log(j, "warning: guest %s is defined, but can't start yet: %s", x.name, x.lacks);
+        else if (!spec->is_disks_only)
                 job_log(j, "restored guest %s, which is stopped", x.name);
         *ret = describe_result(&x);
         return 0;

@@ -8,8 +8,9 @@ typedef struct RestoreSpec {
         const char *volid; /* the backup */
         const char *storage;
         const char *user;
-        const char *name;   /* a new name, which also gives the guest a new identity; NULL: the guest's own */
-        const char *format; /* NULL: the storage's default */
+        const char *name;   /* another name also gives the guest a new identity; NULL: the guest's own */
+        const char *disks;  /* only these slots, separated by commas; NULL: all. Needs `is_disks_only` */
+        const char *format; /* NULL: the storage's default, or qcow2 if a disk was that */
         uint32_t vmid;      /* the number in the names of the volumes; 0: one that nobody uses */
         bool is_disks_only; /* the guest is not defined */
         int64_t bwlimit;    /* as in LimitSpec */

@@ -12,9 +12,12 @@
 #include "core/volume/prune.h"
 #include "modules/guest-backup/active.h"
 #include "modules/guest-backup/backup.h"
-#include "modules/guest-backup/exclusion.h"
+#include "modules/guest-backup/calls.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/migration/migration.h"
+#include "wire/backup-name.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define MINUTE_USEC (60 * USEC_PER_SEC)
 #define DELAY_USEC (200 * USEC_PER_MSEC)
@@ -26,23 +29,66 @@ typedef struct Attempt {
         Core *core;
         Duty duty; /* only its identity */
         char *excluded, *retention;
+        bool may_prune;
         int64_t bwlimit;
+        int64_t time;     /* of the new backup, once the storage has listed it */
+        json_object *row; /* its row in that list */
         struct storaged_error result;
 } Attempt;
 
-static int prune(Job *j, const Attempt *a, struct storaged_error *err)
+/* Lists the guest's backups that this job has made with the same disks as the new one, as rows of a storage's content.
+ */
+static int list_own_backups(Job *j, Attempt *a, const char *volid, json_object *own, struct storaged_error *err)
 {
-        const StorageConfig *s = config_find(a->core->config, a->duty.storage);
-        AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
-        const PruneCall call = { .storage = a->duty.storage,
-                                 .rule = a->retention,
-                                 .uuid = a->duty.uuid,
-                                 .excluded = exclusion.label,
-                                 .is_part = true };
-        const bool has_rule = a->retention || (s && storage_config_get(s, "prune-backups"));
+        GuestBackupName made = { 0 };
+        AUTO_JSON *rows = NULL;
 
-        TRY(exclusion_parse(a->excluded, &exclusion, err));
-        return has_rule ? job_prune(j, &call, err) : 0;
+        (void) guest_backup_name_parse(volid, &made);
+        TRY(job_backups_find(j, a->duty.storage, JSON_OBJECT(J_STRING("uuid", a->duty.uuid)), &rows, err));
+        JSON_EACH (row, rows) {
+                AUTO(freep) char *id = xasprintf("%s:backup/%s", a->duty.storage, json_get_string(row, "file"));
+                const bool is_whole = json_get_bool(row, "whole", false);
+                GuestBackupName name = { 0 };
+
+                (void) guest_backup_name_parse(id, &name);
+                if (!str_eq(json_get_string(row, "job"), a->duty.job) || !str_eq(name.excluded, made.excluded))
+                        continue;
+                if (is_whole && str_eq(id, volid)) {
+                        a->time = name.time;
+                        a->row = json_object_get(row);
+                }
+                json_array_append(
+                        own,
+                        JSON_OBJECT(J_STRING("volid", id), J_STRING("content", "backup"), J_COPY("protected", row),
+                                    J_STRING("format", is_whole ? GUEST_BACKUP_FORMAT : GUEST_BACKUP_DAMAGED_FORMAT)));
+        }
+        return 0;
+}
+
+/* The job's text is judged twice, because it may have been changed during a long backup. */
+static bool still_may_prune(const Attempt *a)
+{
+        const Survey *survey = &guest_backup_module_state(a->core)->survey;
+        const BackupJob *job = backup_jobs_find(&survey->jobs, a->duty.job);
+
+        if (!a->may_prune || !job || job->error)
+                return false;
+        return survey_trusts_job(survey, job) && !job->keeps_all && str_eq(job->retention ?: "", a->retention ?: "");
+}
+
+static int prune(Job *j, Attempt *a, const char *volid, struct storaged_error *err)
+{
+        AUTO_JSON *own = json_array();
+        const PruneCall call = { .storage = a->duty.storage, .rule = a->retention, .backups = own, .is_part = true };
+
+        TRY(list_own_backups(j, a, volid, own, err));
+        const StorageConfig *s = config_find(a->core->config, a->duty.storage);
+        if (!a->retention && !(s && storage_config_get(s, "prune-backups")))
+                return 0;
+        if (still_may_prune(a))
+                return job_prune(j, &call, err);
+        job_log(j, "the job prunes nothing: see `pvesm backup-job list`");
+        return 0;
 }
 
 static int run_attempt(Job *j, void *attempt, json_object **ret, struct storaged_error *err)
@@ -53,12 +99,12 @@ static int run_attempt(Job *j, void *attempt, json_object **ret, struct storaged
                                   .user = ROOT_USER,
                                   .excluded = a->excluded,
                                   .bwlimit = a->bwlimit,
-                                  .is_scheduled = true };
+                                  .job = a->duty.job };
 
         str_assign(&guest_backup_module_state(a->core)->scheduled_upid, job_get_upid(j));
         job_log(j, "the job '%s' backs up this guest", a->duty.job);
         TRY(job_guest_backup(j, &spec, ret, err));
-        return prune(j, a, err);
+        return prune(j, a, json_object_get_string(*ret), err);
 }
 
 static int run_and_note(Job *j, void *attempt, json_object **ret, struct storaged_error *err)
@@ -74,7 +120,12 @@ static int run_and_note(Job *j, void *attempt, json_object **ret, struct storage
         return r;
 }
 
-/* Runs when the attempt's job has ended, or could not begin. */
+static const BackgroundTask next_backup_background_task;
+
+/*
+ * Runs when the attempt's job has ended, or could not begin. After a success the survey is still right, so that the
+ * next backup begins without one, whose cost grows with the number of guests.
+ */
 static void end_attempt(void *attempt)
 {
         Attempt *a = attempt;
@@ -85,7 +136,16 @@ static void end_attempt(void *attempt)
                 duty_note_attempt(duty, a->result.code, a->result.text, now_usec());
         state->has_scheduled_backup = false;
         free(TAKE(state->scheduled_upid));
-        background_task_schedule(a->core, &backup_scheduler_background_task, 0);
+        const bool is_surveyed =
+                !state->survey_error && !background_task_is_running(a->core, &backup_scheduler_background_task);
+        if (duty && a->row && is_surveyed) {
+                duty_note_backup(duty, a->time, a->row);
+                survey_judge(&state->survey);
+                background_task_schedule(a->core, &next_backup_background_task, 0);
+        } else {
+                background_task_schedule(a->core, &backup_scheduler_background_task, 0);
+        }
+        json_object_put(a->row);
         duty_deinit(&a->duty);
         free(a->excluded);
         free(a->retention);
@@ -109,6 +169,7 @@ static void begin_attempt(Core *c, const Duty *d)
                          .duty = { xstrdup(d->job), xstrdup(d->storage), xstrdup(d->uuid), xstrdup(d->name) },
                          .excluded = backup_job_list_excluded_disks(job, d->name, d->uuid),
                          .retention = xstrdup(job->retention),
+                         .may_prune = survey_trusts_job(&state->survey, job),
                          .bwlimit = job->bwlimit,
                          .result = STORAGED_ERROR_INIT };
         (void) error_set(&a->result, -EAGAIN, MSG(BACKUP_TASK_NOT_BEGUN, "its task could not begin"));
@@ -158,6 +219,25 @@ static void begin_next(Core *c)
                 begin_attempt(c, next);
 }
 
+static int run_next(Job *j, void *data, struct storaged_error *err)
+{
+        const GuestBackupModuleState *state = guest_backup_module_state(job_get_core(j));
+
+        (void) data, (void) err;
+        if (background_task_is_running(job_get_core(j), &backup_scheduler_background_task))
+                return 0; /* that round begins it */
+        if (!state->has_scheduled_backup && !state->is_ending)
+                begin_next(job_get_core(j));
+        return 0;
+}
+
+static const BackgroundTask next_backup_background_task = {
+        .name = "schedule",
+        .id = "next-backup",
+        .run = run_next,
+        .failure = "can't begin the next backup",
+};
+
 static int run_round(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -174,7 +254,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 return 0;
         background_task_schedule(c, &backup_scheduler_background_task,
                                  MINUTE_USEC - clock_usec(CLOCK_REALTIME) % MINUTE_USEC + DELAY_USEC);
-        if (was_idle && !state->is_ending)
+        if (was_idle && !state->has_scheduled_backup && !state->is_ending)
                 begin_next(c);
         return 0;
 }
@@ -183,6 +263,9 @@ static bool is_about_jobs(const Core *c, const BackgroundEvent *e)
 {
         if (e->trigger == WAKE_ON_READY || e->trigger == WAKE_ON_FILE)
                 return true;
+        /* A backup of this node reports itself and what it prunes. The next minute's survey finds any other change. */
+        if (e->trigger == WAKE_ON_VOLUME && guest_backup_module_state(c)->has_scheduled_backup)
+                return false;
         VEC_EACH (job, &guest_backup_module_state(c)->survey.jobs)
                 if (e->trigger != WAKE_ON_VOLUME ||
                     (str_eq(e->storage, job->storage) && str_skip(e->volname ?: "", "backup/")))

@@ -10,6 +10,7 @@
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "modules/guest-domain/chain.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest-domain/outdated.h"
 #include "wire/json-literal.h"
@@ -20,15 +21,6 @@ void disk_locks_deinit(DiskLocks *locks)
         VEC_EACH (lock, locks)
                 (void) op_lock_free(*lock);
         VEC_DEINIT(locks);
-}
-
-/* Returns whether the id is that of a regular volume, and not of a file or a device that was named by hand. */
-static bool is_volume(Core *c, const char *volid)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *info = NULL;
-
-        return volid && volume_info(c, volid, &info, &ignored) >= 0;
 }
 
 static bool is_shared(Core *c, const char *volid)
@@ -200,35 +192,25 @@ int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks
         return check_unused_here(j, disks, err);
 }
 
-/*
- * Returns 1 if the disk's storage would export what the guest sees. That is not so if the definition has another
- * format than the volume's name, as with a qcow2 image on a logical volume that counts as raw.
- */
-static int is_exportable(Job *j, json_object *disk, struct storaged_error *err)
-{
-        const char *volid = json_get_string(disk, "volume"), *format;
-        AUTO_JSON *row = NULL;
-
-        if (!is_volume(job_get_core(j), volid))
-                return 0;
-        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_empty_object(), &row, err));
-        format = json_get_string(row, "format");
-        return str_eq(str_eq(format, "iso") ? "raw" : format, json_get_string(disk, "format"));
-}
-
-int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct storaged_error *err)
+int job_stopped_copy_disk(Job *j, const Guest *g, json_object *disk, BackupCall *write, struct storaged_error *err)
 {
         AUTO(backup_call_deinit) BackupCall export = { "export", json_get_string(disk, "volume") };
+        const char *slot = json_get_string(disk, "slot"), *format = json_get_string(disk, "format");
+        const bool is_opaque = json_get(disk, "encrypted") && !str_eq(format, "raw");
+        AUTO(disk_chain_deinit) DiskChain chain = { 0 };
 
-        if (TRY(is_exportable(j, disk, err)))
+        TRY(job_disk_chain_read(j, g, slot, &chain, err));
+        if (chain.origin == CHAIN_OF_STORAGE && !is_opaque)
                 return job_backup_stream(j, &export, write, err);
-        if (!path_is_local(json_get_string(disk, "path")))
+        if (!chain.qemu_name)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(DISK_ONLY_READ_BY_QEMU,
                                      "disk %s is neither a volume nor a file, so only the guest's QEMU can read it: "
                                      "start the guest, also with `virsh start --paused`"),
-                                 json_get_string(disk, "slot"));
-        JSON_SET(write->args, J_VALUE("source", JSON_OBJECT(J_COPY("path", disk), J_COPY("format", disk))));
+                                 slot);
+        JSON_SET(write->args,
+                 J_VALUE("source", JSON_OBJECT(J_COPY("path", disk), J_STRING("format", format),
+                                               J_STRING("qemu-name", chain.qemu_name), J_BOOL01("opaque", is_opaque))));
         return job_backup_copy(j, write, err);
 }
 

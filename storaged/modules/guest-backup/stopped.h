@@ -14,7 +14,7 @@ void disk_locks_deinit(DiskLocks *locks);
 /* Checks that nobody uses the disks, and locks them. `disks` is from the helper's call "backup-describe". */
 int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks *ret, struct storaged_error *err);
 /* Makes the call `write`, with one of those disks as its source. */
-int job_stopped_copy_disk(Job *j, json_object *disk, BackupCall *write, struct storaged_error *err);
+int job_stopped_copy_disk(Job *j, const Guest *g, json_object *disk, BackupCall *write, struct storaged_error *err);
 /* Releases the locks. Fails if a disk may have changed since they were taken. */
 int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct storaged_error *err);
 /* Call this instead after a failed copy. Returns whether a start or a change, on any node, has taken a disk away. */

@@ -5,8 +5,9 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
-#include "core/volume/volume.h"
+#include "modules/guest-backup/calls.h"
 #include "modules/guest-backup/exclusion.h"
+#include "modules/guest-backup/findings.h"
 #include "modules/guest/domain/definitions.h"
 #include "wire/backup-name.h"
 #include "wire/json-literal.h"
@@ -18,6 +19,8 @@ void survey_deinit(Survey *s)
 {
         backup_jobs_deinit(&s->jobs);
         duties_deinit(&s->duties);
+        strlist_deinit(&s->stray);
+        json_object_put(TAKE(s->orphans));
 }
 
 static int64_t get_time(void)
@@ -27,7 +30,7 @@ static int64_t get_time(void)
 
 /* --- collecting the facts */
 
-int job_backup_jobs_read(Job *j, BackupJobs *ret, struct storaged_error *err)
+int job_backup_jobs_read(Job *j, BackupJobs *ret, StrList *stray, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
@@ -36,7 +39,7 @@ int job_backup_jobs_read(Job *j, BackupJobs *ret, struct storaged_error *err)
         if (pve_is_host(job_get_core(j)))
                 return 0;
         TRY(job_read_file(j, &backup_jobs_file, &text, &len, err));
-        r = backup_jobs_parse(text, len, ret);
+        r = backup_jobs_parse(text, len, ret, stray);
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "jobs.cfg", strerror(-r)) : 0;
 }
 
@@ -55,33 +58,64 @@ int job_survey_list_guests(Job *j, Inventory *ret, struct storaged_error *err)
         return 0;
 }
 
-/*
- * Returns {UUID: {the label of the excluded disks: the time of the newest good backup}}, or NULL if this node can't
- * list the storage.
+static void parse_exclusion(const BackupJob *job, const char *name, const char *uuid, Exclusion *ret)
+{
+        AUTO(freep) char *slots = backup_job_list_excluded_disks(job, name, uuid);
+
+        (void) exclusion_parse(slots, ret, NULL); /* the job's parser has checked them */
+}
+
+static json_object *list_wanted(const BackupJobs *jobs, const Inventory *guests, const char *storage)
+{
+        json_object *wanted = json_empty_object();
+
+        VEC_EACH (job, jobs)
+                INVENTORY_EACH (g, guests) {
+                        AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
+
+                        if (!g->uuid || !g->name || !str_eq(job->storage, storage))
+                                continue;
+                        if (!backup_job_selects(job, g->name, g->uuid, g->node))
+                                continue;
+                        parse_exclusion(job, g->name, g->uuid, &exclusion);
+                        JSON_SET(json_checked(json_ensure(wanted, g->uuid, json_empty_object)),
+                                 J_STRING(job->id, exclusion.label));
+                }
+        return wanted;
+}
+
+/* Notes the backups of a guest that was deleted and made again. No job prunes them, and they pass for the new guest's.
  */
-static json_object *list_newest(Job *j, const char *storage)
+static void note_orphan(Survey *next, const Inventory *guests, const char *storage, json_object *row,
+                        const GuestBackupName *name)
+{
+        AUTO(freep) char *volid = xasprintf("%s:backup/%s", storage, json_get_string(row, "file"));
+
+        if (json_get_bool(row, "protected", false) || inventory_find_named(guests, name->uuid))
+                return;
+        if (inventory_find_named(guests, name->guest))
+                JSON_SET(next->orphans, J_STRING(name->guest, volid));
+}
+
+/* Returns {UUID: its whole backups, the newest first}, or NULL if this node can't list the storage. */
+static json_object *list_newest(Job *j, Survey *next, const Inventory *guests, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next attempt of a backup reports the cause */
-        json_object *contents = json_array(), *newest;
         AUTO_JSON *rows = NULL;
 
-        json_array_append(contents, json_string("backup"));
-        if (job_volume_by_id(j, (VolumeCall) { VOLUME_LIST }, storage, JSON_OBJECT(J_VALUE("contents", contents)),
+        if (job_backups_find(j, storage, JSON_OBJECT(J_VALUE("wanted", list_wanted(&next->jobs, guests, storage))),
                              &rows, &ignored) < 0)
                 return NULL;
-        newest = json_empty_object();
+        json_object *newest = json_empty_object();
         JSON_EACH (row, rows) {
                 GuestBackupName name;
-                json_object *times;
 
-                if (!str_eq(json_get_string(row, "format"), GUEST_BACKUP_FORMAT) ||
-                    !guest_backup_name_parse(json_get_string(row, "volid") ?: "", &name))
+                if (!guest_backup_name_parse(json_get_string(row, "file") ?: "", &name))
                         continue;
-                if (name.time > get_time() + GUEST_BACKUP_CLOCK_SLACK_S)
-                        continue;
-                times = json_checked(json_ensure(newest, name.uuid, json_object_new_object));
-                if (name.time > json_get_int(times, name.excluded, 0))
-                        JSON_SET(times, J_INT(name.excluded, name.time));
+                if (!json_get(row, "whole"))
+                        note_orphan(next, guests, storage, row, &name);
+                else if (json_get_bool(row, "whole", false) && name.time <= get_time() + GUEST_BACKUP_CLOCK_SLACK_S)
+                        json_array_append(json_ensure(newest, name.uuid, json_array), json_object_get(row));
         }
         return newest;
 }
@@ -109,20 +143,26 @@ static void remember(Duty *d, const BackupJob *job, const Survey *earlier)
                 d->not_before_usec = old->not_before_usec;
 }
 
-/* Returns the time of the guest's newest backup that leaves out no more disks than the job does, or 0. */
-static int64_t find_newest(const BackupJob *job, const Duty *d, json_object *newest)
+/*
+ * Finds the job's newest backup of the guest that leaves out no more disks than the job does. A backup of 0.6.0 names
+ * no job, and counts for all of them.
+ */
+static void find_newest(const BackupJob *job, Duty *d, json_object *newest)
 {
-        AUTO(freep) char *slots = backup_job_list_excluded_disks(job, d->name, d->uuid);
         AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
-        json_object *times = json_get(newest, d->uuid);
-        int64_t found = 0;
 
-        if (!times || exclusion_parse(slots, &exclusion, NULL) < 0)
-                return 0;
-        json_object_object_foreach (times, label, time)
-                if (json_object_get_int64(time) > found && exclusion_covers(&exclusion, label))
-                        found = json_object_get_int64(time);
-        return found;
+        parse_exclusion(job, d->name, d->uuid, &exclusion);
+        d->newest = 0;
+        JSON_EACH (row, json_get(newest, d->uuid)) {
+                GuestBackupName name = { 0 };
+
+                (void) guest_backup_name_parse(json_get_string(row, "file"), &name);
+                if (str_eq(json_get_string(row, "job") ?: job->id, job->id) &&
+                    exclusion_covers(&exclusion, name.excluded)) {
+                        duty_note_backup(d, name.time, row);
+                        return;
+                }
+        }
 }
 
 static void apply_listing(const Core *c, const BackupJob *job, Duty *d, json_object *newest)
@@ -133,7 +173,7 @@ static void apply_listing(const Core *c, const BackupJob *job, Duty *d, json_obj
 
         if (newest && sees_its_backups) {
                 d->is_listed = true;
-                d->newest = find_newest(job, d, newest);
+                find_newest(job, d, newest);
         } else if (!is_ours && member && member->is_online) {
                 /* That node makes backups that we can't see, and watches them itself. */
                 d->is_listed = false;
@@ -179,15 +219,21 @@ int job_survey_update(Job *j, Survey *survey, struct storaged_error *err)
 {
         AUTO_JSON *listings = json_empty_object(); /* the result of list_newest() for each storage */
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO(survey_deinit) Survey next = { 0 };
+        AUTO(survey_deinit) Survey next = { .orphans = json_empty_object() };
 
-        TRY(job_backup_jobs_read(j, &next.jobs, err));
+        TRY(job_backup_jobs_read(j, &next.jobs, &next.stray, err));
         survey->has_jobs = next.has_jobs = next.jobs.n > 0;
-        if (next.has_jobs)
+        if (next.has_jobs) {
                 TRY(job_survey_list_guests(j, &guests, err));
+                TRY(job_findings_check_exclusions(j, &next.jobs, &guests, err));
+        }
+        VEC_EACH (job, &next.jobs)
+                if (!job->error)
+                        findings_compare_job(job_get_core(j), job, &guests);
         VEC_EACH (job, &next.jobs)
                 if (!job->error && job->is_enabled && !json_object_object_get_ex(listings, job->storage, NULL))
-                        alloc_check(json_add(listings, job->storage, list_newest(j, job->storage)) >= 0);
+                        alloc_check(json_add(listings, job->storage, list_newest(j, &next, &guests, job->storage)) >=
+                                    0);
         TRY(job_check_stop(j, err));
         VEC_EACH (job, &next.jobs)
                 add_duties(job_get_core(j), job, &guests, json_get(listings, job->storage ?: ""), survey, &next.duties);
@@ -197,4 +243,9 @@ int job_survey_update(Job *j, Survey *survey, struct storaged_error *err)
         *survey = next;
         next = (Survey) { 0 };
         return 0;
+}
+
+bool survey_trusts_job(const Survey *survey, const BackupJob *job)
+{
+        return survey->stray.n == 0 && job->doubts.n == 0;
 }

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/try.h"
 #include "cluster/lock.h"
+#include "modules/guest-control/clock.h"
 #include "wire/json-build.h"
 #include "wire/json.h"
 
@@ -71,6 +72,7 @@ int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct s
                 return 0;
         if (note)
                 TRY(note(j, data, err));
+        c->paused_usec = now_usec();
         return job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
 }
 
@@ -109,8 +111,11 @@ int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
 
         guest_control_deinit(c);
         found = json_get_string(answer, "status");
-        if (r < 0 || str_eq(found, from))
-                return r;
+        TRY(r);
+        if (str_eq(found, from)) {
+                clock_follow_pause(job_get_core(j), c->guest, c->paused_usec);
+                return 0;
+        }
         if (str_eq(found, "migrating"))
                 return error_set(err, -EBUSY, MSG(IT_IS_BEING_MIGRATED, "it is being migrated"));
         if (str_eq(found, "saving"))

@@ -24,6 +24,7 @@ typedef struct GuestControl {
         enum pause_reason reason;
         QmpHold *monitor; /* optional: a connection to the monitor that stays open */
         ClusterLock *turn;
+        uint64_t paused_usec; /* when job_guest_pause() has paused the guest, or 0 */
 } GuestControl;
 
 enum run_state {

@@ -53,3 +53,9 @@ void problems_of_frozen_guests(Problems *list)
                             id, p.remedy);
         }
 }
+
+void frozen_log_failure(Job *j, json_object *answer)
+{
+        if (json_get(answer, "reason"))
+                job_log(j, "warning: the freeze has failed: %s", json_get_string(answer, "reason"));
+}

@@ -17,3 +17,6 @@ int job_guest_has_agent(Job *j, const Guest *g, struct storaged_error *err);
 /* Notes the result of an attempt to thaw. `run` has the guest's "id", and the "pid" and "started" of its QEMU. */
 void frozen_note(const Core *c, json_object *run, bool may_be_frozen);
 void problems_of_frozen_guests(Problems *list);
+
+/* Logs why a guest was not frozen, if the helper's answer to a freeze has a reason. */
+void frozen_log_failure(Job *j, json_object *answer);

@@ -10,6 +10,11 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/nodes/stream.h"
+#include "modules/guest-domain/go-back.h"
+#include "modules/guest-domain/identity.h"
+#include "modules/guest-domain/switch.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-claim/claim.h"
 #include "modules/guest/guest.h"
@@ -19,9 +24,14 @@
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 
+#define SERIAL_LENGTH 16 /* virtio shows at most 20 characters */
+
 typedef struct Addition {
         const AddSpec *spec;
         char *slot, *volid;
+        json_object *place; /* the helper's answer to "plug-name" */
+        DiskIdentity identity;
+        bool is_temporary; /* the disk is read-only, and goes when the guest stops */
         ClusterLock *turn; /* keeps this node's other guests from getting the same existing volume */
         bool is_created, is_activated;
         bool may_be_attached; /* libvirt was asked, and has not refused */
@@ -31,6 +41,7 @@ static void addition_deinit(Addition *a)
 {
         free(a->slot);
         free(a->volid);
+        json_object_put(a->place);
         cluster_lock_releasep(&a->turn);
 }
 
@@ -76,13 +87,37 @@ static int choose_vmid(Job *j, const DiskEdit *e, uint32_t *ret, struct storaged
         return move_choose_vmid(j, ret, err);
 }
 
+static bool has_raw_file(const Guest *g)
+{
+        GUEST_EACH_DISK_REF (disk, g) {
+                const bool is_own_raw =
+                        disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && str_eq(disk->format, "raw");
+
+                if (is_own_raw && path_is_local(disk->path) && !path_is_device(disk->path))
+                        return true;
+        }
+        return false;
+}
+
+/* One raw file would end the snapshots of the whole guest, so a new file is raw only if the guest has one already. */
+static const char *choose_format(Core *c, const DiskEdit *e, const AddSpec *spec)
+{
+        const StorageConfig *s = config_find(c->config, spec->storage);
+
+        if (spec->format || !s || storage_config_get(s, "format"))
+                return spec->format;
+        const bool has_qcow2_files = storage_has_files(s) && (s->type->formats & STORAGED_FORMAT_QCOW2);
+        return has_qcow2_files && !has_raw_file(e->guest) ? "qcow2" : NULL;
+}
+
 static int create_volume(Job *j, const DiskEdit *e, Addition *a, struct storaged_error *err)
 {
         AUTO_JSON *args = NULL, *volid = NULL;
         uint32_t vmid = 0;
 
         TRY(choose_vmid(j, e, &vmid, err));
-        args = JSON_OBJECT(J_UINT("vmid", vmid), J_STRING("filename", ""), J_STRING("format", a->spec->format),
+        args = JSON_OBJECT(J_UINT("vmid", vmid), J_STRING("filename", ""),
+                           J_STRING("format", choose_format(job_get_core(j), e, a->spec)),
                            J_UINT("size", a->spec->size));
         TRY(job_volume(
                 j,
@@ -135,7 +170,58 @@ static int take_existing_volume(Job *j, const DiskEdit *e, Addition *a, struct s
         a->volid = xstrdup(a->spec->volid);
         TRY(check_is_disk(job_get_core(j), a->volid, err));
         TRY(job_lock(j, "attach-existing-volume", true, LOCK_WAIT_USEC, &a->turn, err));
-        return check_unused(j, e, a->volid, err);
+        TRY(check_unused(j, e, a->volid, err));
+        return job_disk_identity_read(j, a->volid, &a->identity, err);
+}
+
+static bool has_disk(const Guest *g, const char *slot)
+{
+        GUEST_EACH_DISK_REF (disk, g)
+                if (disk_ref_is_drive(disk) && str_eq(disk->slot, slot))
+                        return true;
+        return false;
+}
+
+/*
+ * A copy of one of the guest's disks has the same file systems, with the same UUIDs, so the guest might boot from it
+ * or mount it instead of the original.
+ */
+static int limit_copy(Job *j, const DiskEdit *e, Addition *a, struct storaged_error *err)
+{
+        if (a->spec->is_forced || !str_eq(a->identity.guest_uuid, e->uuid) || !has_disk(e->guest, a->identity.slot))
+                return 0;
+        if (!e->guest->is_running)
+                return error_set_param(
+                        err, -EINVAL, "volume",
+                        MSG(VOLUME_IS_COPY_OF_DISK,
+                            "volume '%s' is a copy of the guest's disk %s, and the guest might start on the wrong one: "
+                            "give --replace %s, start the guest to attach it read-only, or give --force"),
+                        a->volid, a->identity.slot, a->identity.slot);
+        a->is_temporary = true;
+        job_log(j,
+                "warning: volume '%s' is a copy of the guest's disk %s, so it is read-only, and goes when the guest "
+                "stops",
+                a->volid, a->identity.slot);
+        return 0;
+}
+
+static bool has_serial(const Guest *g, const char *serial)
+{
+        GUEST_EACH_DISK_REF (disk, g)
+                if (str_eq(disk->serial, serial))
+                        return true;
+        return false;
+}
+
+/* A volume keeps the serial number that it had, so that the guest finds it under the same name again. */
+static void choose_serial(const DiskEdit *e, Addition *a)
+{
+        char token[STREAM_TOKEN_SIZE];
+
+        if (*a->identity.serial && !has_serial(e->guest, a->identity.serial))
+                return;
+        stream_make_token(token);
+        (void) snprintf(a->identity.serial, sizeof(a->identity.serial), "%.*s", SERIAL_LENGTH, token);
 }
 
 static int activate(Job *j, const char *volid, struct storaged_error *err)
@@ -172,7 +258,7 @@ static int attach(Job *j, const DiskEdit *e, Addition *a, struct storaged_error 
         AUTO_JSON *xml = NULL;
         int r;
 
-        TRY(job_new_disk_describe(j, a->volid, a->slot, &xml, err));
+        TRY(job_new_disk_describe(j, a->volid, "vda", &xml, err));
         TRY(activate(j, a->volid, err));
         a->is_activated = true;
         /* Check again under the lease, because another node may have attached the volume meanwhile. */
@@ -182,10 +268,12 @@ static int attach(Job *j, const DiskEdit *e, Addition *a, struct storaged_error 
         TRY(job_check_stop(j, err));
         job_undo(j);
         (void) fault_point("guest-disk.activated");
-        r = job_edit_call(
-                j, e, "plug-attach",
-                JSON_OBJECT(J_STRING("xml", json_object_get_string(xml)), J_BOOLEAN("running", e->guest->is_running)),
-                NULL, err);
+        r = job_edit_call(j, e, "plug-attach",
+                          JSON_OBJECT(J_STRING("xml", json_object_get_string(xml)),
+                                      J_BOOLEAN("running", e->guest->is_running), J_COPY("bus", a->place),
+                                      J_COPY("disk", a->place), J_STRING("serial", a->identity.serial),
+                                      J_BOOLEAN("temporary", a->is_temporary)),
+                          NULL, err);
         a->may_be_attached = r != -EREMOTEIO && r != -ECONNREFUSED;
         return r;
 }
@@ -216,28 +304,108 @@ static void warn_if_local(Job *j, const char *volid)
                 job_log(j, "warning: storage '%s' is not shared, so the guest can't fail over", id);
 }
 
+static void log_result(Job *j, const DiskEdit *e, const Addition *a)
+{
+        const char *bus = json_get_string(a->place, "bus"), *usual = json_get_string(a->place, "usual-bus");
+
+        job_log(j, "attached volume '%s' to guest %s as %s", a->volid, e->guest->id, a->slot);
+        job_log(j, "the guest may name it otherwise: find the serial number %s in its /dev/disk/by-id",
+                a->identity.serial);
+        if (!str_eq(bus, usual))
+                job_log(j,
+                        "warning: the disk is on %s, for which the guest needs a driver, because its bus %s can't take "
+                        "another disk now",
+                        bus, usual);
+}
+
+/* --- putting a volume in the place of a disk */
+
+static int check_replaceable(const DiskEdit *e, const DiskRef *disk, struct storaged_error *err)
+{
+        const char *pinned = e->guest->pinned ?: disk->pinned;
+
+        if (e->guest->is_running)
+                return error_set(err, -EBUSY,
+                                 MSG(STOP_GUEST_TO_REPLACE_DISK, "guest %s runs: stop it to replace a disk"),
+                                 e->guest->id);
+        if (pinned)
+                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), e->guest->id, pinned);
+        return 0;
+}
+
+/* Only the source changes, so the disk keeps its name, bus, serial number and boot order. */
+static int switch_source(Job *j, const DiskEdit *e, Addition *a, const DiskRef *disk, struct storaged_error *err)
+{
+        AUTO_JSON *volume = NULL, *place = NULL, *unused = NULL;
+
+        TRY(job_new_disk_describe(j, a->volid, "vda", &unused, err)); /* checks the format and the login */
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, a->volid, json_empty_object(), &volume, err));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, a->volid, json_empty_object(), &place, err));
+        TRY(activate(j, a->volid, err));
+        a->is_activated = true;
+        TRY(check_unused(j, e, a->volid, err));
+        TRY(grant(j, e, a, err));
+        TRY(job_check_stop(j, err));
+        job_undo(j);
+        TRY(job_guest_go_back(j, e->guest, NULL, err));
+        const GuestSwitch pair = { disk->volid ?: disk->path, a->volid, json_get_string(place, "path"),
+                                   json_get_string(volume, "format") };
+        return job_guest_switch(j, e->guest, &pair, 1, err);
+}
+
+static int replace_disk(Job *j, DiskEdit *e, Addition *a, struct storaged_error *err)
+{
+        const DiskRef *disk = edit_find_disk(e, a->spec->replaced, err);
+
+        if (!disk)
+                return err->code;
+        TRY(check_replaceable(e, disk, err));
+        a->slot = xstrdup(disk->slot);
+        TRY(take_existing_volume(j, e, a, err));
+        const int r = switch_source(j, e, a, disk, err);
+        if (r < 0) {
+                undo(j, a);
+                return r;
+        }
+        (void) snprintf(a->identity.serial, sizeof(a->identity.serial), "%s", disk->serial ?: "");
+        if (disk->volid)
+                job_disk_identity_note_copy(j, disk->volid, e->uuid, a->slot);
+        job_log(j, "disk %s of guest %s is now volume '%s'; kept '%s'", a->slot, e->guest->id, a->volid,
+                disk->volid ?: disk->path);
+        return 0;
+}
+
+static int append_disk(Job *j, DiskEdit *e, Addition *a, struct storaged_error *err)
+{
+        TRY(job_edit_call(j, e, "plug-name", json_empty_object(), &a->place, err));
+        a->slot = xstrdup(json_get_string(a->place, "disk"));
+        TRY(a->spec->volid ? take_existing_volume(j, e, a, err) : create_volume(j, e, a, err));
+        TRY(limit_copy(j, e, a, err));
+        choose_serial(e, a);
+        const int r = attach(j, e, a, err);
+        if (r < 0) {
+                undo(j, a);
+                return r;
+        }
+        log_result(j, e, a);
+        return 0;
+}
+
 int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(addition_deinit) Addition a = { spec };
-        AUTO_JSON *name = NULL;
-        int r;
 
-        TRY(job_edit_call(j, e, "plug-name", json_empty_object(), &name, err));
-        a.slot = xstrdup(json_get_string(name, "disk"));
-        TRY(spec->volid ? take_existing_volume(j, e, &a, err) : create_volume(j, e, &a, err));
-        r = attach(j, e, &a, err);
-        if (r < 0) {
-                undo(j, &a);
-                return r;
-        }
-        job_log(j, "attached volume '%s' to guest %s as %s", a.volid, e->guest->id, a.slot);
+        TRY(spec->replaced ? replace_disk(j, e, &a, err) : append_disk(j, e, &a, err));
         /* Only warn, because a client that got an error would add another disk. The publishing is repeated anyway. */
         if (job_edit_publish(j, e, &why) < 0)
                 job_log(j, "warning: the other nodes don't know the new disk yet: %s", why.text);
+        if (!a.is_temporary) /* it is no mere copy any more */
+                a.identity.guest_uuid[0] = a.identity.slot[0] = '\0';
+        job_disk_identity_write(j, a.volid, &a.identity);
         if (!e->guest->is_running)
                 job_edit_release(j, a.volid);
         warn_if_local(j, a.volid);
-        *ret = JSON_OBJECT(J_STRING("disk", a.slot), J_STRING("volid", a.volid));
+        *ret = JSON_OBJECT(J_STRING("disk", a.slot), J_STRING("volid", a.volid), J_TEXT("serial", a.identity.serial));
         return 0;
 }

@@ -6,8 +6,10 @@
 /* Has either `volid`, or `storage` and `size`. The texts are borrowed. */
 typedef struct AddSpec {
         const char *volid;
-        const char *storage, *format; /* without a format, the disk gets the storage's default */
+        const char *storage, *format; /* without a format, the disk gets one that allows snapshots */
         uint64_t size;
+        const char *replaced; /* the disk whose place `volid` takes, or NULL */
+        bool is_forced;       /* a copy of one of the guest's disks is attached like any other volume */
         const char *user;
 } AddSpec;
 

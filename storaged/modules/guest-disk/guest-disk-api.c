@@ -11,7 +11,10 @@
 #include "modules/guest-disk/add.h"
 #include "modules/guest-disk/remove.h"
 #include "modules/guest-disk/resize.h"
+#include "modules/guest/agent.h"
 #include "modules/guest/guest-permission.h"
+#include "modules/libvirt/command.h"
+#include "wire/json-literal.h"
 
 #define UNPLUG_TIMEOUT_S 30
 
@@ -67,6 +70,8 @@ static int read_add_spec(Request *r, AddSpec *ret, struct storaged_error *err)
         PARAMS_DECODE(&r->params, r->route->params, AddSpec, ret);
         const bool describes_new_disk = ret->storage || has_size || ret->format;
 
+        if (ret->replaced && !ret->volid)
+                return error_set_param(err, -EINVAL, "replace", MSG(REPLACE_NEEDS_VOLUME, "--replace needs --volume"));
         if (ret->volid && !describes_new_disk)
                 return 0;
         if (!ret->volid && ret->storage && has_size)
@@ -96,10 +101,15 @@ static const ParamSpec add_params[] = {
         { .name = "size",
           .type = PARAM_SIZE,
           .description = "The size of the new disk, such as 100G. A number without a unit is KiB." },
-        OPTION(AddSpec, format, "format", PARAM_ENUM, "The format of the new disk; default: the storage's.",
+        OPTION(AddSpec, format, "format", PARAM_ENUM, "The format of the new disk; default: one that allows snapshots.",
                .values = formats),
         OPTION(AddSpec, volid, "volume", PARAM_STRING, "Attach this existing volume instead of a new one.",
                .max_length = 1024, .complete = "volume"),
+        OPTION(AddSpec, replaced, "replace", PARAM_STRING,
+               "Put the volume in the place of this disk of a stopped guest, such as vda. The old volume stays.",
+               .max_length = 1024),
+        OPTION(AddSpec, is_forced, "force", PARAM_BOOLEAN,
+               "Attach a copy of one of the guest's disks writable, and for good."),
         { 0 },
 };
 
@@ -126,6 +136,7 @@ static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_err
 
 static const ParamSpec remove_params[] = {
         OPTION(RemoveSpec, frees, "free", PARAM_BOOLEAN, "Also destroy the volume, with its data and snapshots."),
+        OPTION(RemoveSpec, is_forced, "force", PARAM_BOOLEAN, "Also remove a disk that the guest has mounted."),
         OPTION_INTEGER(RemoveSpec, timeout_s, "timeout", 1, 3600,
                        "Seconds that a running guest gets to give the disk up (default: 30)."),
         { 0 },
@@ -164,6 +175,43 @@ static const ParamSpec resize_params[] = {
         { 0 },
 };
 
+/* --- the guest's agent */
+
+static int permit_audit(const Request *r, struct storaged_error *err)
+{
+        return guest_permit(r, PRIV_VM_AUDIT, err);
+}
+
+static int list_mounts(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(freep) char *name = NULL;
+        const Guest *guest = NULL;
+
+        TRY(job_guest_permit(j, r, PRIV_VM_AUDIT, &name, err));
+        TRY(job_find_libvirt_guest(j, name, INVENTORY_VISIBLE, &guests, &guest, err));
+        return job_agent(j, AGENT_LIBVIRT, "agent-mounts", guest, NULL, ret, err);
+}
+
+static int set_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(disk_edit_deinit) DiskEdit edit = { 0 };
+
+        (void) ret;
+        TRY(begin_edit(j, r, &edit, err));
+        TRY(job_edit_call(j, &edit, "agent-switch",
+                          JSON_OBJECT(J_BOOL01("freeze", params_get_bool(&r->params, "freeze", true))), NULL, err));
+        return job_edit_publish(j, &edit, err);
+}
+
+static const ParamSpec option_params[] = {
+        { .name = "freeze",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_REQUIRED,
+          .description = "Whether the guest's agent freezes its file systems for backups, exports and snapshots." },
+        { 0 },
+};
+
 #define GUEST_RIGHT "/vms/{guest}: VM.Config.Disk; "
 
 const Route guest_disk_routes[] = {
@@ -180,5 +228,11 @@ const Route guest_disk_routes[] = {
           .permission = PERMIT_IF(permit_guest, GUEST_RIGHT "on the storage: Datastore.AllocateSpace"),
           .description = "Enlarges a disk of a running or stopped libvirt guest.",
           .job = { "resize", "{guest}", run_resize } },
+        { "GET", "/nodes/{node}/qemu/{guest}/mounts", .permission = PERMIT_IF(permit_audit, "/vms/{guest}: VM.Audit"),
+          .description = "The mount points of a libvirt guest's disks, as far as its agent tells them.",
+          .job = { "mounts", "{guest}", list_mounts } },
+        { "PUT", "/nodes/{node}/qemu/{guest}/options", option_params,
+          .permission = PERMIT_IF(permit_guest, "/vms/{guest}: VM.Config.Disk"),
+          .description = "Sets how storaged treats a libvirt guest.", .job = { "options", "{guest}", set_options } },
         { 0 },
 };

@@ -11,8 +11,11 @@
 #include "base/try.h"
 #include "core/volume/operation-lock.h"
 #include "core/volume/volume.h"
+#include "modules/guest-domain/identity.h"
+#include "modules/guest/agent.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define POLL_USEC (USEC_PER_SEC / 2)
 
@@ -121,20 +124,63 @@ static int free_volume(Job *j, const char *volid, struct storaged_error *err)
         return 0;
 }
 
+/* Linux gives up a mounted disk as readily as any other, and its programs then lose their files. */
+static int check_unmounted(Job *j, const DiskEdit *e, const char *slot, struct storaged_error *err)
+{
+        AUTO_JSON *mounts = NULL;
+
+        TRY(job_agent(j, AGENT_LIBVIRT, "agent-mounts", e->guest, NULL, &mounts, err));
+        const char *point = json_object_get_string(json_get_row(json_get(mounts, slot), 0));
+        char shown[128];
+        if (!point)
+                return 0;
+        return error_set(
+                err, -EBUSY,
+                MSG(DISK_IS_MOUNTED_IN_GUEST, "guest %s has disk %s mounted on %s: unmount it there, or give --force"),
+                e->guest->id, slot, str_show(point, strlen(point), shown, sizeof(shown)));
+}
+
+/* Returns 1 if the guest boots from the disk, 0 if not, or an error if it can't give the disk up now. */
+static int check_disk(Job *j, const DiskEdit *e, const DiskRef *disk, const RemoveSpec *spec,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *role = NULL;
+
+        TRY(job_edit_call(j, e, "plug-role", JSON_OBJECT(J_STRING("disk", disk->slot)), &role, err));
+        if (disk->is_attached && !json_get_bool(role, "hot-plug", true))
+                return error_set(
+                        err, -EBUSY,
+                        MSG(BUS_HAS_NO_HOT_PLUG, "disk %s is on %s, which has no hot plug: stop guest %s first"),
+                        disk->slot, json_get_string(role, "bus"), e->guest->id);
+        if (disk->is_attached && !spec->is_forced && str_eq(e->guest->state, "running"))
+                TRY(check_unmounted(j, e, disk->slot, err));
+        return json_get_bool(role, "boots", false);
+}
+
 int job_disk_remove(Job *j, DiskEdit *e, const DiskRef *disk, const RemoveSpec *spec, struct storaged_error *err)
 {
         AUTO(removal_deinit) Removal x = { xstrdup(disk->slot), xstrdup(disk->path ?: "") };
 
         if (disk->volid)
                 x.volid = xstrdup(disk->volid);
+        DiskIdentity identity = { 0 };
+        const bool has_identity = disk->serial && !disk->is_readonly; /* a read-only copy stays known as a copy */
+        (void) snprintf(identity.serial, sizeof(identity.serial), "%s", disk->serial ?: "");
+        const bool was_boot_disk = TRY(check_disk(j, e, disk, spec, err));
+
         TRY(detach(j, e, &x, spec->timeout_s, err));
         job_log(j, "detached disk %s from guest %s", x.slot, e->guest->id);
+        if (was_boot_disk)
+                job_log(j, "warning: the guest has booted from that disk, and a disk that you add is not booted: "
+                           "`pvesm guest disk add --replace` puts a volume in a disk's place");
         TRY(job_edit_publish(j, e, err));
         if (!x.volid || volid_is_overlay(x.volid))
                 return 0;
         job_edit_release(j, x.volid);
         if (spec->frees)
                 return free_volume(j, x.volid, err);
+        if (has_identity)
+                job_disk_identity_write(j, x.volid, &identity);
         job_log(j, "kept volume '%s'", x.volid);
         return 0;
 }

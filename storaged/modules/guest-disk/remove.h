@@ -5,6 +5,7 @@
 
 typedef struct RemoveSpec {
         bool frees;         /* the volume is destroyed, too */
+        bool is_forced;     /* even a mounted disk is removed */
         unsigned timeout_s; /* how long a running guest may take to give the disk up */
 } RemoveSpec;
 

@@ -6,6 +6,7 @@
 #include "modules/guest-domain/ceph-login.h"
 #include "modules/guest-domain/follow.h"
 #include "modules/guest-domain/hot-plug/removal.h"
+#include "modules/guest-domain/identity.h"
 #include "modules/guest-domain/incidents.h"
 #include "modules/guest-domain/module-state.h"
 #include "modules/guest-domain/publish-running.h"
@@ -44,7 +45,9 @@ const Module guest_domain_module = {
         .needs = MODULE_NEEDS("guest", "guest-control", "guest-record", "ha-state"),
         .records = guest_domain_record_kinds,
         .state = &state,
-        .background_tasks = MODULE_BACKGROUND_TASKS(&rename_background_task, &ceph_login_background_task, &superseded_background_task, &publish_running_background_task, &follow_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(
+                &rename_background_task, &ceph_login_background_task, &superseded_background_task,
+                &publish_running_background_task, &follow_background_task, &disk_identity_background_task),
         .problem_checks = problem_checks,
         .hooks = {
                 .check_storage_change = job_ceph_login_check_change,

@@ -18,6 +18,8 @@
 
 #define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the helper programs' own timeouts */
 #define IDLE_USEC (3 * USEC_PER_SEC)
+/* Windows prepares a freeze without a time limit, and hooks in a guest may dump a database. */
+#define FREEZE_TIMEOUT_USEC (3600 * USEC_PER_SEC)
 
 struct GuestAgents {
         Helper of[AGENT_MAX];
@@ -67,7 +69,8 @@ static int add_guest(json_object *call, const Guest *guest)
 /* Tells whether an operation only reads. A stopped job does not wait for such a call, as libvirtd may hang. */
 static bool only_reads(enum guest_agent agent, const char *op)
 {
-        static const char *const ops[] = { "domain-get", "describe", "backup-describe", "read-firmware", "fit" };
+        static const char *const ops[] = { "domain-get", "describe", "backup-describe", "read-firmware",
+                                           "fit",        "chain",    "agent-mounts" };
 
         for (size_t i = 0; i < ELEMENTSOF(ops); i++)
                 if (str_eq(op, ops[i]))
@@ -131,8 +134,9 @@ static int pass_fault_point(const Guest *guest, const char *when, const char *op
 int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err)
 {
+        const uint64_t timeout_usec = str_ends_with(op, "-freeze") ? FREEZE_TIMEOUT_USEC : TIMEOUT_USEC;
         const HelperCall call = {
-                .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
+                .op = op, .args = args, .timeout_usec = timeout_usec, .hold = hold ? &hold->worker : NULL
         };
         AUTO_JSON *owned = args;
         int r;

@@ -52,6 +52,8 @@ typedef struct InventoryQuery {
         bool with_others;    /* also list the users of volumes that are not guests, as GUEST_NONE */
         bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
         bool is_urgent;      /* this node's libvirtd gets only seconds to answer */
+        bool is_one_domain;  /* libvirt is asked only for `name`, so its other guests may be missing or lack their owner
+                              */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);

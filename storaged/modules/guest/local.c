@@ -63,6 +63,7 @@ static json_object *make_args(const Local *l)
 {
         AUTO_JSON *args = places_to_args(&l->places);
 
+        JSON_SET(args, J_IF(l->query->is_one_domain, J_STRING("domain", l->query->name)));
         if (json_add_bool01(args, "others", l->query->with_others) < 0 ||
             json_add_string(args, "storage", l->query->storage) < 0)
                 return NULL;

@@ -58,7 +58,8 @@ const Module guest_module = {
         .name = "guest",
         .needs = MODULE_NEEDS("ha-state"),
         .routes = MODULE_ROUTES(uses_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&configs_background_task, &definitions_background_task, &lone_side_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(
+                &configs_background_task, &definitions_background_task, &lone_side_background_task),
         .records = guest_record_kinds,
         .problem_checks = problem_checks,
         .state = &state,

@@ -62,7 +62,9 @@ static const BackgroundTask *const background_tasks[] = {
 
 const Module ha_module = {
         .name = "ha",
-        .needs = MODULE_NEEDS("fencing", "guest", "guest-claim", "guest-control", "guest-domain", "guest-record", "ha-state", "members", "migration", "proxmox"),
+        .needs = MODULE_NEEDS(
+                "fencing", "guest", "guest-claim", "guest-control", "guest-domain", "guest-record", "ha-state",
+                "members", "migration", "proxmox"),
         .routes = MODULE_ROUTES(ha_routes, ha_agent_routes),
         .background_tasks = background_tasks,
         .records = ha_record_kinds,

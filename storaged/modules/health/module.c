@@ -51,7 +51,9 @@ static const ProblemCheck problem_checks[] = {
 
 const Module health_module = {
         .name = "health",
-        .needs = MODULE_NEEDS("fencing", "guest", "guest-claim", "guest-control", "guest-domain", "ha", "ha-state", "members", "move", "proxmox", "san"),
+        .needs = MODULE_NEEDS(
+                "fencing", "guest", "guest-claim", "guest-control", "guest-domain", "ha", "ha-state", "members",
+                "move", "proxmox", "san"),
         .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &initiators_background_task),
         .records = health_record_kinds,

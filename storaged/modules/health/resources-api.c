@@ -173,6 +173,9 @@ static const ParamSpec option_params[] = {
                          "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
                          "guests without enough memory." },
         { .name = "migration", .description = "How guests migrate: secure or insecure, and optionally ,network=CIDR." },
+        { .name = "backup-scratch",
+          .description = "The directory on each node for the old data of blocks that guests overwrite during a backup; "
+                         "default: /var/lib/libvirt/images." },
         { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
         { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to delete." },

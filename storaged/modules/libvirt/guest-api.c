@@ -232,7 +232,7 @@ static const ParamSpec copy_params[] = {
 };
 
 static const ParamSpec hook_params[] = {
-        { .name = "event", .flags = PARAM_REQUIRED, .max_length = 1u << 20, .description = "The event, as JSON." },
+        { .name = "event", .flags = PARAM_REQUIRED, .max_length = 16u << 20, .description = "The event, as JSON." },
         { 0 },
 };
 
@@ -352,7 +352,7 @@ const Route guest_routes[] = {
         { "POST", "/nodes/{node}/guests/disk-xml", disk_xml_params, .permission = PERMIT_ROOT,
           .description = "A volume as a disk in libvirt's XML. For RBD, libvirt also gets the storage's key.",
           .job = { "describe", "{volume}", describe_disk } },
-        { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
+        { "POST", "/nodes/{node}/guests/hook", hook_params, ROUTE_LARGE, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
           .handler = begin_event, .job = { "hook", "", report_event } },
         { "GET", "/nodes/{node}/guests/saved", uuid_params, .permission = PERMIT_ROOT,

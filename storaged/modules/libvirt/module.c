@@ -32,7 +32,9 @@ static const DoctorCheck doctor_checks[] = {
 
 const Module libvirt_module = {
         .name = "libvirt",
-        .needs = MODULE_NEEDS("guest", "guest-claim", "guest-control", "guest-domain", "guest-record", "ha", "ha-state", "migration", "move"),
+        .needs = MODULE_NEEDS(
+                "guest", "guest-claim", "guest-control", "guest-domain", "guest-record", "ha", "ha-state",
+                "migration", "move"),
         .routes = MODULE_ROUTES(guest_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&checkpoints_background_task, &hook_events_background_task,
                                                     &bind_rights_background_task, &pull_backup_background_task),

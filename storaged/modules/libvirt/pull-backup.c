@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "base/try.h"
+#include "core/config/options.h"
 #include "core/job/record.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
@@ -22,9 +23,10 @@
 typedef struct Session {
         PullBackup *backup;
         const Guest *guest;
-        json_object *answer; /* the helper's answer to the call "begin" */
-        bool is_over;        /* the copying has ended */
-        bool is_ended;       /* libvirt's backup has ended, or is left to the background task */
+        json_object *options; /* of the cluster */
+        json_object *answer;  /* the helper's answer to the call "begin" */
+        bool is_over;         /* the copying has ended */
+        bool is_ended;        /* libvirt's backup has ended, or is left to the background task */
         /* Why the backup was aborted. It is kept here, because the resulting error of the copy may be reported first.
          */
         struct storaged_error reason;
@@ -33,6 +35,14 @@ typedef struct Session {
 static void session_deinit(Session *s)
 {
         json_object_put(s->answer);
+        json_object_put(s->options);
+}
+
+/* Returns new arguments for the helper, with the directory of the scratch files. `flag` may be NULL. */
+static json_object *make_args(json_object *options, const char *flag)
+{
+        return JSON_OBJECT(J_STRING("scratch", json_get_string(options, "backup-scratch")),
+                           J_IF(flag, J_BOOL01(flag, true)));
 }
 
 /* Writes the export's record. If the guest has an agent, which may freeze it, the record names this run of the guest.
@@ -57,7 +67,8 @@ static json_object *load_frozen_run(const Core *c, const char *uuid)
         return run;
 }
 
-static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct storaged_error *err)
+/* Ends libvirt's backup, and removes its scratch files. If `options` is NULL, they are read. */
+static int end_backup(Job *j, const char *uuid, json_object *options, bool may_be_frozen, struct storaged_error *err)
 {
         const Guest g = { .id = (char *) uuid, .uuid = (char *) uuid, .owner = GUEST_LIBVIRT };
         AUTO_JSON *run = load_frozen_run(job_get_core(j), uuid);
@@ -68,7 +79,13 @@ static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct stora
 
         if (run)
                 frozen_note(job_get_core(j), run, had_agent && r < 0 && r != -ESRCH);
-        return r < 0 && r != -ESRCH ? r : job_record_remove(j, &export_record_kind, uuid, NULL, err);
+        if (r < 0 && r != -ESRCH)
+                return r;
+        AUTO_JSON *read = NULL;
+        if (!options)
+                TRY(job_read_options(j, &read, err));
+        TRY(job_guest_agent(j, &g, NULL, "export-scratch", make_args(options ?: read, "remove"), NULL, err));
+        return job_record_remove(j, &export_record_kind, uuid, NULL, err);
 }
 
 static int end_or_defer(Job *j, void *session, struct storaged_error *err)
@@ -76,7 +93,7 @@ static int end_or_defer(Job *j, void *session, struct storaged_error *err)
         Session *s = session;
 
         job_undo(j);
-        if (end_backup(j, s->guest->uuid, !s->answer, err) < 0)
+        if (end_backup(j, s->guest->uuid, s->options, !s->answer, err) < 0)
                 (void) background_task_add(job_get_core(j), &pull_backup_background_task, s->guest->uuid,
                                            strdup(s->guest->uuid));
         s->is_ended = true;
@@ -96,7 +113,8 @@ static int drop_scratch(Job *j, void *session, struct storaged_error *err)
         while (!s->is_ended || now_usec() < grown_usec + QUIET_USEC) {
                 AUTO_JSON *files = NULL;
 
-                if (job_guest_agent(j, s->guest, NULL, "export-scratch", TEXTS("drop", "1"), &files, err) < 0 ||
+                if (job_guest_agent(j, s->guest, NULL, "export-scratch", make_args(s->options, "drop"), &files, err) <
+                            0 ||
                     !json_get(files, "exists") || job_sleep(j, CHECK_USEC, err) < 0)
                         break;
                 if (json_get(files, "grown"))
@@ -112,7 +130,7 @@ static int watch_scratch(Job *j, void *session, struct storaged_error *err)
         int r = 0;
 
         while (r >= 0 && s->answer && !s->is_over) {
-                r = job_guest_agent(j, s->guest, NULL, "export-scratch", json_empty_object(), NULL, err);
+                r = job_guest_agent(j, s->guest, NULL, "export-scratch", make_args(s->options, NULL), NULL, err);
                 if (r == 0)
                         r = job_sleep(j, CHECK_USEC, err);
         }
@@ -151,15 +169,42 @@ int job_pull_backup_lock(Job *j, const Guest *g, ClusterLock **ret, struct stora
         return job_lock(j, name, true, LOCK_WAIT_BRIEF_USEC, ret, err);
 }
 
+static json_object *make_disk_args(const Session *s)
+{
+        json_object *args = make_args(s->options, s->backup->was_frozen ? "frozen" : NULL);
+
+        JSON_SET(args, J_VALUE("disks", json_object_get(s->backup->slots)));
+        return args;
+}
+
+/* Everything that can be done beforehand is, because Windows holds its writes back for only ten seconds. */
+static int begin_backup(Job *j, Session *s, struct storaged_error *err)
+{
+        AUTO_JSON *freeze = NULL;
+
+        TRY(record_begin(j, s->guest, err));
+        TRY(job_guest_agent(j, s->guest, NULL, "export-arm", make_disk_args(s), NULL, err));
+        TRY(job_guest_agent(j, s->guest, NULL, "agent-freeze", json_empty_object(), &freeze, err));
+        s->backup->was_frozen = json_get(freeze, "frozen");
+        (void) snprintf(s->backup->freeze_failure, sizeof(s->backup->freeze_failure), "%s",
+                        json_get_string(freeze, "reason") ?: "");
+        TRY(job_guest_agent(j, s->guest, NULL, "export-begin", make_disk_args(s), &s->answer, err));
+        if (json_get(freeze, "off"))
+                job_log(j, "the guest's freeze is turned off, so the disks are as after a power cut");
+        else if (!s->backup->was_frozen)
+                job_log(j, "no agent has frozen the guest, so the disks are as after a power cut");
+        frozen_log_failure(j, freeze);
+        return 0;
+}
+
 int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
 {
         AUTO(session_deinit) Session s = { backup, backup->guest };
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = record_begin(j, s.guest, err);
+        int r;
 
-        if (r == 0)
-                r = job_guest_agent(j, s.guest, NULL, "export-begin",
-                                    JSON_OBJECT(J_VALUE("disks", json_object_get(backup->slots))), &s.answer, err);
+        TRY(job_read_options(j, &s.options, err));
+        r = begin_backup(j, &s, err);
         if (r < 0) {
                 (void) watch_scratch(j, &s, &ignored);
                 return r;
@@ -168,9 +213,6 @@ int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
         (void) record_store_text(&job_get_core(j)->paths, &export_record_kind, s.guest->uuid, "", FENCE_NONE, NULL);
         (void) fault_point("export.guest.begun");
         backup->socket = json_get_string(s.answer, "socket");
-        backup->was_frozen = json_get(s.answer, "frozen") != NULL;
-        if (!backup->was_frozen)
-                job_log(j, "no agent has frozen the guest, so the disks are as after a power cut");
         r = job_both(j, watch_scratch, run_copy, &s, err);
         backup->socket = NULL;
         return s.reason.code < 0 ? error_set(err, s.reason.code, "%s", s.reason.text) : r;
@@ -178,7 +220,7 @@ int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
 
 static int end_left(Job *j, void *uuid, struct storaged_error *err)
 {
-        return uuid ? end_backup(j, uuid, true, err) : 0;
+        return uuid ? end_backup(j, uuid, NULL, true, err) : 0;
 }
 
 static void on_start(Core *c, const BackgroundEvent *e)

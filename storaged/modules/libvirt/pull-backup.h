@@ -15,8 +15,9 @@ typedef struct PullBackup {
         void *data;
 
         /* These members are set before `copy` is called. */
-        const char *socket; /* QEMU's NBD socket, with an export for each slot; valid only during `copy` */
-        bool was_frozen;    /* the guest's agent had frozen the file systems at that instant */
+        const char *socket;       /* QEMU's NBD socket, with an export for each slot; valid only during `copy` */
+        bool was_frozen;          /* the guest's agent had frozen the file systems at that instant */
+        char freeze_failure[256]; /* why a guest that should have an agent was not frozen, or "" */
 } PullBackup;
 
 /*

@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/try.h"
 #include "core/job/thread.h"
+#include "modules/guest-domain/identity.h"
 #include "modules/guest/guest.h"
 #include "modules/lun-copy/devices.h"
 #include "modules/lun-copy/freed-names.h"
@@ -349,12 +350,20 @@ static int map_and_copy(Job *j, Restore *r, json_object **ret, struct storaged_e
         return err->code;
 }
 
+static void note_copy(Job *j, const Restore *r, const char *name, const char *volid)
+{
+        const char *original = find_old_volume(r, name);
+
+        if (original && r->guest->owner == GUEST_LIBVIRT)
+                job_disk_identity_note_copy(j, volid, r->guest->uuid, guest_find_disk_ref(r->guest, original)->slot);
+}
+
 static void log_how_to_attach(Job *j, const Restore *r, size_t i, const char *volid)
 {
         if (pve_is_host(job_get_core(j)))
                 job_log(j, "to attach it, run `qm set %u --scsiN %s`", r->images.list.items[i].vmid, volid);
         else
-                job_log(j, "to attach it, give libvirt the output of `pvesm guest disk-xml %s`", volid);
+                job_log(j, "to attach it, run `pvesm guest disk add GUEST --volume %s`", volid);
 }
 
 static int run_restore(Job *j, Restore *r, json_object **ret, struct storaged_error *err)
@@ -377,8 +386,10 @@ static int run_restore(Job *j, Restore *r, json_object **ret, struct storaged_er
                 const char *to = json_get_string(json_get_row(moved, i), "to");
 
                 job_log(j, "restored '%s' to '%s'", r->volumes.items[i], to);
-                if (!r->spec->replace)
+                if (!r->spec->replace) {
+                        note_copy(j, r, r->volumes.items[i], to);
                         log_how_to_attach(j, r, i, to);
+                }
                 json_array_append(rows,
                                   JSON_OBJECT(J_STRING("volume", r->volumes.items[i]), J_STRING("to", to),
                                               J_COPY("path", json_get_row(moved, i)),

@@ -323,9 +323,12 @@ static int write_and_verify(Job *j, MoveDisk *d, Pass *write, Pass *read, uint64
         (void) snprintf(d->copied_layers, sizeof(d->copied_layers), "%s",
                         json_get_string(write->answer, "layers") ?: "");
         TRY(r);
-        if (image)
+        if (image) {
                 (void) snprintf(image->checksum, sizeof(image->checksum), "%s",
                                 json_get_string(write->answer, "checksum") ?: "");
+                (void) snprintf(image->hash, sizeof(image->hash), "%s",
+                                json_get_string(write->answer, "source-hash") ?: "");
+        }
         TRY(move_check_fault(fault_point("move.copied"), err));
         if (write->move->spec->skip_verify)
                 return 0;
@@ -387,7 +390,8 @@ static int read_again(Job *j, Move *m, const MoveImage *image, struct storaged_e
 {
         AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
 
-        read.args = JSON_OBJECT(J_VALUE("source", describe_image(image->qemu_name, image->format)));
+        read.args = JSON_OBJECT(J_VALUE("source", describe_image(image->qemu_name, image->format)),
+                                J_VALUE("resume", JSON_OBJECT(J_STRING("hash", image->hash))));
         move_begin_pass(j, m, PHASE_VERIFY, 0);
         TRY(pass_run(j, &read, err));
         if (!str_eq(json_get_string(read.answer, "checksum"), image->checksum))

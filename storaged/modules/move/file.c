@@ -636,5 +636,5 @@ int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error 
         JSON_SET(name, J_UINT("vmid", move_find_vmid(job_get_core(j), &f.guests, path)));
         volume_name_read(name, &ret->name);
         ret->volid = xstrdup(ret->use.disk.path ?: path);
-        return 0;
+        return source_read_listed_layers(j, ret, err);
 }

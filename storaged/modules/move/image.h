@@ -17,6 +17,7 @@ typedef struct MoveImage {
         uint64_t size, used;
         uint32_t vmid;                     /* of the new volume */
         char checksum[MOVE_CHECKSUM_SIZE]; /* is set by a copy that is verified */
+        char hash[8];                      /* the kind of that checksum, which depends on the target */
 } MoveImage;
 
 /*

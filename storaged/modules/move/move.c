@@ -11,12 +11,14 @@
 #include "core/volume/records.h"
 #include "core/volume/state.h"
 #include "modules/guest-domain/saved.h"
+#include "modules/guest/agent.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 
 #include "base/fault.h"
 #include "core/storage/storage.h"
 #include "modules/guest-domain/switch.h"
+#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -207,10 +209,23 @@ static void log_plan(Job *j, const Move *m, const MoveDisk *d)
                         d->source.use.guest.id);
 }
 
+/* Lets libvirt check the guest's future definition, so that it can't be rejected after the copy. */
+static int try_format(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        const GuestUse *use = &d->source.use;
+        const bool is_libvirt_drive = use->guest.owner == GUEST_LIBVIRT && use->disk.is_drive;
+
+        if (!is_libvirt_drive || !d->plan.format || str_eq(use->disk.format, d->plan.format))
+                return 0;
+        return job_guest_agent(j, &use->guest, NULL, "try-format",
+                               TEXTS("disk", use->disk.slot, "format", d->plan.format), NULL, err);
+}
+
 static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         TRY(move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVING, err));
         log_plan(j, m, d);
+        TRY(try_format(j, d, err));
         if (source_needs_lease(&d->source))
                 TRY(move_do(j, VOLUME_ACTIVATE, d->from, err));
         TRY(source_check_unchanged(j, &d->source, err));

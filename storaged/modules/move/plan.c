@@ -135,7 +135,8 @@ static bool check_link(Plan *p)
 static bool check_backing(Plan *p)
 {
         const char *parent = p->stat->parent, *overlay = p->source->overlay;
-        const bool has_foreign_parent = parent && !strstr(parent, "base-") && !str_skip(parent, "snap-");
+        const bool has_foreign_parent =
+                parent && !file_is_template(volid_get_file_name(parent)) && !str_skip(parent, "snap-");
 
         if (overlay)
                 return refuse(p, OBSTACLE_BACKING,
@@ -162,6 +163,11 @@ static bool becomes_independent(const Plan *p)
         return p->source->name.basename && storage_has_trait(p->from, STORAGED_TRAIT_CHAIN_ONLY);
 }
 
+static bool changes_format(const Plan *p)
+{
+        return p->spec->format && !str_eq(p->spec->format, p->old_format);
+}
+
 static bool check_storage(Plan *p)
 {
         const char *id = p->target->id;
@@ -169,7 +175,7 @@ static bool check_storage(Plan *p)
         const char *volume_type;
         const bool may_convert = p->stat->is_thin || storage_is_thin(p->from) || becomes_independent(p);
 
-        if (str_eq(id, p->from->id) && !may_convert)
+        if (str_eq(id, p->from->id) && !may_convert && !changes_format(p))
                 return refuse_same_storage(p);
         if (p->target->unusable)
                 return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm status`", "%s", p->target->unusable);
@@ -323,8 +329,8 @@ static void choose_link(Plan *p)
 }
 
 /*
- * Decides whether the target is a thin disk. Within one storage, a move must convert from or to a thin disk, or make a
- * linked clone independent.
+ * Decides whether the target is a thin disk. Within one storage, a move must change the format, convert from or to a
+ * thin disk, or make a linked clone independent.
  */
 static bool choose_thin(Plan *p)
 {
@@ -339,7 +345,7 @@ static bool choose_thin(Plan *p)
                         p->use->guest.id);
         if (!str_eq(p->to->id, p->from->id))
                 return true;
-        if (p->stat->is_thin == (p->thin_step > 0) && !becomes_independent(p))
+        if (p->stat->is_thin == (p->thin_step > 0) && !becomes_independent(p) && !changes_format(p))
                 return refuse_same_storage(p);
         if (p->is_running && p->use->guest.owner == GUEST_PVE && str_eq(p->format, p->old_format))
                 return refuse(p, OBSTACLE_IN_USE, MSG(STOP_GUEST, "stop the guest"),
@@ -731,6 +737,16 @@ static bool check_replication(Plan *p)
         return true;
 }
 
+static bool keeps_snapshots_if_stopped(const Plan *p)
+{
+        Plan stopped = *p;
+
+        stopped.is_running = false;
+        stopped.loss = NULL;
+        choose_snapshots(&stopped);
+        return !stopped.loss;
+}
+
 static void decide(Plan *p)
 {
         if (!check_move_state(p) || !check_link(p) || !check_storage(p))
@@ -745,9 +761,13 @@ static void decide(Plan *p)
         if (!check_guest(p) || !check_visible(p) || !check_space(p))
                 return;
         if (check_replication(p) && p->loss && !p->spec->drop_snapshots)
-                (void) refuse(p, OBSTACLE_SNAPSHOTS,
-                              MSG(USE_DROP_SNAPSHOTS_MOVE, "use --drop-snapshots to move it without them"),
-                              MSG(SNAPSHOTS_CANNOT_GO_ALONG, "its snapshots can't go along: %s"), p->loss);
+                (void) refuse(
+                        p, OBSTACLE_SNAPSHOTS,
+                        keeps_snapshots_if_stopped(p)
+                                ? MSG(STOP_GUEST_OR_DROP_SNAPSHOTS,
+                                      "stop the guest to keep them, or use --drop-snapshots to move it without them")
+                                : MSG(USE_DROP_SNAPSHOTS_MOVE, "use --drop-snapshots to move it without them"),
+                        MSG(SNAPSHOTS_CANNOT_GO_ALONG, "its snapshots can't go along: %s"), p->loss);
 }
 
 void plan_deinit(MovePlan *p)

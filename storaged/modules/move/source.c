@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/try.h"
+#include "modules/guest-domain/chain.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/overlays.h"
 #include "modules/guest/places.h"
@@ -230,6 +231,22 @@ static int read_use(const Inventory *guests, Source *s, struct storaged_error *e
         return 0;
 }
 
+int source_read_listed_layers(Job *j, Source *s, struct storaged_error *err)
+{
+        const Guest *g = &s->use.guest;
+        AUTO(disk_chain_deinit) DiskChain chain = { 0 };
+
+        if (!s->use.disk.has_fixed_chain || g->is_running || !str_eq(g->node, job_get_core(j)->node))
+                return 0;
+        TRY(job_disk_chain_read(j, g, s->use.disk.slot, &chain, err));
+        if (chain.origin == CHAIN_LISTED && chain.lists_backing && !s->problem)
+                s->problem = xasprintf(MSG(ONLY_RUNNING_GUEST_KNOWS_BACKING,
+                                           "only the running guest knows the backing files "
+                                           "of %s: start it, then repeat the move"),
+                                       s->volid);
+        return 0;
+}
+
 static int read_base(Job *j, Source *s, struct storaged_error *err)
 {
         const char *name = s->name.basename, *at = name ? strstr(strchr(s->volid, ':'), name) : NULL;
@@ -305,6 +322,7 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
                 if (!guests)
                         TRY(job_guests_for_moves(j, NULL, volid, &own, err));
                 TRY(read_use(guests ?: &own, ret, err));
+                TRY(source_read_listed_layers(j, ret, err));
         }
         if (volume_is_lease_only(job_get_core(j), volid))
                 complete_named_by_hand(j, guests ?: &own, ret);

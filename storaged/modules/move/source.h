@@ -103,3 +103,5 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err);
  * guest. A `vmid` of 0 changes nothing.
  */
 void source_give_vmid(Source *s, uint32_t vmid);
+/* Sets s->problem if the definition of a stopped guest gives the disk other layers than a copy would read. */
+int source_read_listed_layers(Job *j, Source *s, struct storaged_error *err);

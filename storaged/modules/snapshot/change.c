@@ -373,6 +373,7 @@ int change_freeze(Job *j, Change *c, struct storaged_error *err)
         TRY(change_save(j, c, err));
         TRY(change_call_guest(j, c, c->disks.items, "freeze", json_empty_object(), &answer, err));
         c->may_be_frozen = c->is_frozen = json_get(answer, "frozen");
+        frozen_log_failure(j, answer);
         return 0;
 }
 

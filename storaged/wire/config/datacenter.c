@@ -156,6 +156,8 @@ static const char *check_datacenter(const char *key, const char *value)
         if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
                 return MSG(USE_LIST_LIKE_DEFAULT_MOVE_CLONE,
                            "use a list like default=10240,move=5120, of clone, default, migration, move and restore");
+        if (str_eq(key, "backup-scratch"))
+                return value[0] == '/' ? NULL : MSG(USE_ABSOLUTE_DIRECTORY, "use the absolute path of a directory");
         if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
                 return MSG(STORAGED_FENCING_SET_CLUSTER_CFG, "storaged's fencing is set in cluster.cfg");
         for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)

@@ -143,6 +143,14 @@ static void note(Parser *p, int r)
 
 #define warn(p, ...) note((p), section_file_warn(&(p)->file, (p)->line, __VA_ARGS__))
 
+static void call_harmless(Parser *p)
+{
+        SectionWarning *last = p->file.n_warnings > 0 ? &p->file.warnings[p->file.n_warnings - 1] : NULL;
+
+        if (last && last->line == p->line)
+                last->is_harmless = true;
+}
+
 static const char *shown(Text t, char buf[static SHOWN_SIZE])
 {
         t = text_trim(t);
@@ -197,6 +205,7 @@ static void read_header(Parser *p, Text line, size_t type_len)
 
         if (p->state != STATE_OUTSIDE)
                 warn(p, MSG(EMPTY_LINE_MISSING_FRONT, "an empty line is missing in front of '%s'"), shown(line, buf));
+        call_harmless(p);
         close_section(p);
         p->state = STATE_SKIPPING;
         if (id.len == 0)
@@ -252,6 +261,7 @@ static void read_line(Parser *p, Text line)
                 if (p->state == STATE_SECTION)
                         warn(p, MSG(LINE_BLANKS_NOT_END_SECTION,
                                     "a line of blanks does not end a section: remove the blanks or the line"));
+                call_harmless(p);
                 return;
         }
         if (trimmed.s[0] == '#')

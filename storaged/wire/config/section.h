@@ -28,6 +28,7 @@ typedef struct Section {
 typedef struct SectionWarning {
         unsigned line; /* 1-based; 0: the whole file */
         char *text;
+        bool is_harmless; /* the lines are read as they were meant, and none is ignored */
 } SectionWarning;
 
 typedef struct SectionFile {

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Backup jobs: when they run, what they keep, their alarms, and how they give way to the guest."""
+import json
 import os
 import pathlib
 import re
@@ -44,12 +45,30 @@ class Jobs(WithBackups, DaemonTest):
     def add_job(self, *options, schedule="yearly", check=True):
         return self.d.pvesm("backup-job", "add", "night", "--schedule", schedule, "--storage", "nas", *options, check=check)
 
-    def copy_to_year(self, backup, year):
+    def copy_to_year(self, backup, year, job="night"):
+        """Makes an older backup of that job. One of 0.6.0 has no job."""
         def redate(name):
             return re.sub(r"-\d{8}T", f"-{year}0601T", name)
         for path in self.dump.glob(self.file_of(backup, "*").name):
             shutil.copy(path, self.dump / redate(path.name))
+        file = self.file_of(redate(backup), "json")
+        file.write_text(json.dumps({key: value for key, value in {**json.loads(file.read_text()), "job": job}.items() if value is not None}))
         return redate(backup)
+
+    def make_old_backups(self, *jobs):
+        made = self.back_up()
+        old = [self.copy_to_year(made, 2001 + i, job) for i, job in enumerate(jobs)]
+        self.d.pvesm("free", made)
+        return old
+
+    def wait_backed_up(self, n_before):
+        """Waits until a job has made one backup, and is done with pruning."""
+        def ended():
+            return [t for t in self.d.get("/nodes/localhost/tasks") if t["type"] == "qmbackup" and t.get("status") == "OK"]
+        wait_until(lambda: len(ended()) > n_before, "the job has run", PATIENCE, 0.1)
+
+    def findings(self):
+        return self.d.pvesm("doctor", check=False).out
 
     def test_a_job_backs_up_at_once_and_then_on_schedule(self):
         self.assertEqual([g["name"] for g in self.d.get("/cluster/backup-info/not-backed-up")], ["web"])
@@ -77,19 +96,15 @@ class Jobs(WithBackups, DaemonTest):
             self.d.pvesm("backup-job", "add", name, "--schedule", "yearly", "--storage", "nas", "--all", "1", *options)
             wait_until(lambda: (name, "current") in [(d["job"], d["state"]) for d in self.d.get("/cluster/backup-info/guests")],
                        f"{name} is current", PATIENCE, 0.1)
-        many = ",".join(f"web:vd{letter}" for letter in "bcdefghijklmnopq")  # too many to be listed in a name
-        add("many", "--exclude-disks", many)
         add("system", "--exclude-disks", "web:vdc,web:vdb,web:vdb")
-        add("fewer-disks", "--exclude-disks", "web:vdb,web:vdc,web:vdd")
         add("full")
-        hashed, partial, full = self.backups()
-        self.assertRegex(hashed, r"-without-[0-9a-f]{40}.json$")
-        self.assertRegex(partial, r"-without-vdb-vdc.json$")
+        partial, full = self.backups()
+        self.assertRegex(partial, r"-without-vdb.json$")
         self.assertTrue(self.file_of(full, "vdb.qcow2").exists())
 
         newer = self.back_up(**{"exclude-disks": "vdb,vdc"})
         self.d.pvesm("prune-backups", "nas", "--keep-daily", "1")
-        self.assertEqual(self.backups(), [hashed, full, newer])
+        self.assertEqual(self.backups(), [full, newer])
         self.assertIn("invalid disk '../x'", self.d.pvesm("guest", "backup", "web", "--storage", "nas", "--exclude-disks", "../x", check=False).err)
 
     def test_a_job_prunes_only_backups_with_its_own_disks(self):
@@ -102,6 +117,76 @@ class Jobs(WithBackups, DaemonTest):
         self.add_job("--all", "1", "--exclude-disks", "web:vdb", "--prune-backups", "keep-last=1")
         wait_until(lambda: partial not in self.backups(), "the job has pruned", PATIENCE, 0.1)
         self.assertEqual(self.backups()[:-1], full)
+
+    def test_a_job_prunes_and_counts_only_its_own_backups(self):
+        own, *others = self.make_old_backups("night", "monthly", None, "by hand")
+        by_hand = self.back_up()
+        self.add_job("--all", "1", "--prune-backups", "keep-last=1")
+        self.wait_backed_up(2)
+        self.assertEqual(self.backups()[:-1], [*others, by_hand])
+        self.assertNotIn(own, self.backups())
+
+    def test_a_backup_of_the_previous_release_counts(self):
+        made = self.back_up()
+        file = self.file_of(made, "json")
+        file.write_text(file.read_text().replace('"job"', '"unknown"'))
+        self.add_job("--all", "1")
+        wait_state(self.d, "current")
+        self.assertEqual(self.backups(), [made])
+
+    def test_a_job_that_does_not_do_what_it_says_prunes_nothing(self):
+        old = self.make_old_backups("night", "night")
+        self.d.pvesm("set", "nas", "--prune-backups", "keep-last=1")
+        job = "vzdump: night\n\tschedule yearly\n\tstorage nas\n\tvmid web\n"
+        lines = {"\n\tprune-backups keep-last=30\n": "line 6", "prune-backups keep-last=30\n": "line 5",
+                 "\tprune-backups: keep-last=30\n": "line 5",
+                 "\tprotected 1\n": "'protected'", "\tscript /bin/true\n": "'script'", "\tmode stop\n": "'mode'",
+                 "\tvmid web\n": "replaces an earlier",
+                 "\nvzdump: db # the database\n": "second word", "\nvzdmp: db\n": "'vzdmp'", "\texclude-disks web:sdb\n": "no disk web:sdb",
+                 "\tremove 0\n\tmailto root\n\tmode snapshot\n": None}
+        for n, (line, finding) in enumerate(lines.items(), 1):
+            with self.subTest(line):
+                pathlib.Path(self.root, "etc/pve/new").write_text(job + line)
+                os.rename(self.root + "/etc/pve/new", self.root + "/etc/pve/jobs.cfg")
+                self.wait_backed_up(n)
+                self.assertEqual(self.backups()[:-1], old)
+                if finding:
+                    self.assertIn(finding, self.findings())
+                self.assertEqual("prunes nothing" in self.d.pvesm("backup-job", "list").err, bool(finding))
+                self.d.pvesm("backup-job", "remove", "night")
+                self.d.pvesm("backup-job", "check")
+                self.d.pvesm("free", self.backups()[-1])
+
+    def test_a_job_for_a_node_that_does_not_exist_is_reported(self):
+        pathlib.Path(self.root, "etc/pve/jobs.cfg").write_text("vzdump: night\n\tschedule yearly\n\tstorage nas\n\tall 1\n\tnode n1,n2\n")
+        wait_until(lambda: "'n1,n2' is not a node" in self.findings(), "the job is reported", PATIENCE, 0.2)
+
+    def test_a_new_disk_does_not_inherit_an_exclusion_in_silence(self):
+        self.virsh("destroy", "web")
+        self.add_job("--all", "1", "--exclude-disks", "web:vdb")
+        self.wait_backed_up(0)
+        self.d.pvesm("guest", "disk", "remove", "web", "vdb")
+        self.d.pvesm("guest", "disk", "add", "web", "--storage", "one", "--size", "8M")
+        wait_until(lambda: f"leaves out web:vdb, which was '{self.second}'" in self.findings(), "the job is reported", PATIENCE, 0.2)
+        self.d.pvesm("backup-job", "set", "night", "--exclude-disks", "web:vdb")
+        self.assertEqual(self.d.pvesm("backup-job", "list").err, "")
+
+    def test_a_backup_that_lacks_a_file_is_due_again(self):
+        self.add_job("--all", "1")
+        self.wait_backed_up(0)
+        [first] = self.backups()
+        self.file_of(first, "vdb.qcow2").unlink()
+        self.d.pvesm("backup-job", "set", "night", "--comment", "begins a survey")
+        self.wait_backed_up(1)
+        rows = sorted(self.d.get(self.d.at("nas", "/content")), key=lambda row: row["volid"])
+        self.assertEqual([row["format"] for row in rows], ["invalid", "libvirt"])
+
+    def test_the_backups_of_an_earlier_guest_are_reported(self):
+        made = self.back_up()
+        for path in list(self.dump.iterdir()):
+            path.rename(path.with_name(path.name.replace("9f0e0f5e", "00000000")))
+        self.add_job("--all", "1")
+        wait_until(lambda: made.replace("9f0e0f5e", "00000000") in self.findings(), "they are reported", PATIENCE, 0.2)
 
     def test_a_wrong_job_is_refused(self):
         for options, schedule, text in ((("--all", "1"), "25:00", "invalid schedule"), ((), "daily", "either a list of guests"),
@@ -135,12 +220,14 @@ class Jobs(WithBackups, DaemonTest):
         kept = [self.copy_to_year(made, year) for year in (2001, 2002)]
         self.d.pvesm("free", made)
         watch_alarms(self.d, self.tmp)
-        self.add_job("--vmid", "web,gone", "--exclude-disks", "web:vda,web:vdb,web:vdz", "--prune-backups", "keep-last=1")
+        self.d.pvesm("option", "set", "--backup-scratch", self.tmp + "/missing")
+        self.add_job("--vmid", "web,gone", "--prune-backups", "keep-last=1")
         wait_until(lambda: wait_state(self.d, "overdue").get("reason"), "the attempt has failed", PATIENCE, 0.1)
         self.assertIn("finds no libvirt guest 'gone'", wait_alarms(self.d, "backup-job", "backup-overdue"))
         self.assertIn("BACKUP_OVERDUE", self.d.pvesm("doctor", "--output-format", "json", check=False).out)
         self.assertEqual(self.backups(), kept)
-        self.d.pvesm("backup-job", "set", "night", "--vmid", "web", "--delete", "exclude-disks")
+        os.mkdir(self.tmp + "/missing")
+        self.d.pvesm("backup-job", "set", "night", "--vmid", "web")
         wait_alarms(self.d)
         wait_until(lambda: not set(kept) & set(self.backups()), "the old backups are pruned", PATIENCE, 0.1)
 

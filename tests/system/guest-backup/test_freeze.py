@@ -136,14 +136,28 @@ class Freezes(WithBackups, DaemonTest):
             wait_until(lambda: self.d.pvesm(*backup, check=False).rc == 0, "backups work again", PATIENCE, 0.2)
 
     def test_an_agent_that_hangs_or_refuses_does_not_prevent_backups(self):
+        self.virsh("guest-agent-timeout", "web", "--timeout", "-2")  # libvirt's default, which is no limit
         self.agent.refuses = "guest-fsfreeze-freeze"
         self.assertFalse(self.was_frozen())
-        self.agent.refuses = "guest-get-time"
+        self.assertRegex(self.d.get(self.d.at("nas", "/content"))[0]["notes"], "not frozen: .*disabled")
+        for words in (("backup", "web", "--storage", "nas"), ("snapshot", "add", "web", "s1")):
+            said = self.d.pvesm("guest", *words)
+            self.assertRegex(said.out + said.err, "the freeze has failed: .*disabled")
+        self.agent.refuses = "guest-ping"
         self.assertTrue(self.was_frozen())
-        self.agent.hangs_in = "guest-get-time"
+        self.agent.hangs_in = "guest-ping"
         for _ in range(2):
             self.assertFalse(self.was_frozen())
         self.assertEqual(self.agent.commands, ["freeze", "thaw"])
+
+    def test_the_freeze_has_a_switch(self):
+        self.d.pvesm("guest", "set", "web", "--freeze", "0")
+        self.assertFalse(self.was_frozen())
+        self.d.pvesm("guest", "snapshot", "add", "web", "s1")
+        self.assertEqual(self.agent.commands, [])
+        self.assertIn("no-freeze", self.stored())
+        self.d.pvesm("guest", "set", "web", "--freeze", "1")
+        self.assertTrue(self.was_frozen())
 
 
 if __name__ == "__main__":

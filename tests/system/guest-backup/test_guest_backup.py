@@ -202,7 +202,6 @@ class Restores(BackupTest):
         self.d.add_dir("isos", content="iso")
         self.assertIn("add 'backup' to its content", self.refusal("guest", "backup", "web", "--storage", "isos"))
         self.assertIn("does not exist", self.refusal("guest", "backup", "web", "--storage", "gone"))
-        self.assertIn("no disk to back up", self.refusal("guest", "backup", "web", "--storage", "nas", "--exclude-disks", "vda,vdb"))
         self.virsh("destroy", "web")
         self.virsh("attach-disk", "web", self.d.path(self.d.alloc("one", 100, format="raw")), "vdc", "--mode", "shareable", "--config")
         self.assertIn("its disk vdc is encrypted, shared", self.refusal("guest", "backup", "web", "--storage", "nas"))

@@ -21,7 +21,8 @@ from tests.lib.storage.hangfs import CaselessFs, ForgetfulFs, dead_mount
 
 
 def changes(volid):
-    return [("snapshot", "add", volid, "later"), ("snapshot", "rollback", volid, "before"), ("snapshot", "remove", volid, "before"), ("resize", volid, "8M"),
+    return [("snapshot", "add", volid, "later"), ("snapshot", "rollback", volid, "before"), ("snapshot", "remove", volid, "before"),
+            ("resize", volid, "8M"),
             ("rename", volid, "--vmid", "300"), ("template", volid), ("free", volid)]
 
 

@@ -69,7 +69,8 @@ class SeveralDefinitions(LibvirtCase):
         self.n2.virsh("define", xml)
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         self.n1.virsh("destroy", "web")
-        self.wait(lambda: any(".nightly" in path.read_text() for path in Path(self.n2.pve, "priv/storaged/domains").glob("*.json")), "it is published")
+        self.wait(lambda: any(".nightly" in path.read_text() for path in Path(self.n2.pve, "priv/storaged/domains").glob("*.json")),
+                  "it is published")
         self.n1.virsh("undefine", "web")
         self.cli_refused(self.n2.d.pvesm("ha", "add", "vm:web", check=False), text="this definition is outdated")
 

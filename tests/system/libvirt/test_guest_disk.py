@@ -97,7 +97,7 @@ class OneNode(WithLibvirt, DaemonTest):
         self.same(self.read(self.volid), data)
         self.command("add", "--storage", "two", "--size", "8M")
         self.command("add", "--storage", "two", "--size", "4M")
-        volids = ["two:101/vm-101-disk-0.raw", "two:101/vm-101-disk-1.raw"]
+        volids = ["two:101/vm-101-disk-0.qcow2", "two:101/vm-101-disk-1.qcow2"]
         self.assertEqual(self.sources(self.stored()), self.expected(volids))
         self.assertFalse(any(map(self.is_leased, volids)))
         self.command("resize", "vdb", "+1M")

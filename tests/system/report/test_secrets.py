@@ -58,9 +58,10 @@ OMITTED_RECORDS = {
     "it may have copies of configuration files or keys": paths(
         "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
     "it has a guest's definition, or parts of it": paths(
-        "storaged/ha/guests/*.xml storaged/ha/links/*.json storaged/snapshot-firmware/*.json storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
-        "ha-definitions/* known-disks/*.json migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json guest-runs/*.json "
-        "unsaved-guest-runs/*.json"),
+        "storaged/ha/guests/*.xml storaged/ha/links/*.json storaged/snapshot-firmware/*.json "
+        "storaged/ha/profiles/*.json storaged/definitions/*.json storaged/domains/*.json",
+        "ha-definitions/* known-disks/*.json migrations/*.json moves/*.json snapshots/*.json hook-events/*.json unleased-guests.json "
+        "guest-runs/*.json", "unsaved-guest-runs/*.json"),
     "another file of the report shows its state": paths(
         "lock/* ceph/*.creating storaged/alarms.json storaged/array-results/*.json storaged/renewal storaged/ha/reports/*.json "
         "storaged/ha/beats/*.json", "alarms.json locks/* tasks/*",
@@ -72,6 +73,8 @@ OMITTED_RECORDS = {
     "it is bookkeeping, and a refusal that rests on it is in the logs": paths(
         "storaged/changes/* storaged/host-ids storaged/double-use/*.json storaged/superseded/*.json storaged/old-files/*.json "
         "storaged/freed-names.json",
+        "storaged/excluded-disks.json",
+        "storaged/disk-identities.json",
         "old-files/*.json saved/*.json", "stored-definitions/*.json autostart.json outage-pauses/*.json disk-removals/*.json"),
 }
 # These hold only a message and the name of a step, which `doctor` and `work list` quote.

@@ -153,7 +153,7 @@ static void a_job_selects_guests_and_disks(void **state)
         AUTO(freep) char *slots = NULL;
 
         (void) state;
-        assert_int_equal(backup_jobs_parse(text, strlen(text), &jobs), 0);
+        assert_int_equal(backup_jobs_parse(text, strlen(text), &jobs, NULL), 0);
         assert_int_equal(jobs.n, 2);
         assert_true(backup_job_selects(&jobs.items[0], "web", "U", "n1"));
         assert_false(backup_job_selects(&jobs.items[0], "old one", "V", "n1"));

@@ -23,12 +23,12 @@ static void lowest_free_ids(void **state)
         unsigned ids[3] = { 0 }, again[2] = { 0 };
         Fixture *f = *state;
 
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, ids, FENCE_NONE, &f->err), 0);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, ids, &(Fence) { 0 }, &f->err), 0);
         assert_int_equal(ids[0], 1);
         assert_int_equal(ids[1], 2);
         assert_int_equal(ids[2], 3);
         /* n1 has left the cluster: its ID is not reused. */
-        assert_int_equal(host_ids_assign(&f->paths, others, 2, again, FENCE_NONE, &f->err), 0);
+        assert_int_equal(host_ids_assign(&f->paths, others, 2, again, &(Fence) { 0 }, &f->err), 0);
         assert_int_equal(again[0], 4);
         assert_int_equal(again[1], 2);
 }
@@ -38,7 +38,7 @@ static void configured_id_is_kept(void **state)
         unsigned ids[3] = { 0, 0, 1 };
         Fixture *f = *state;
 
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, ids, FENCE_NONE, &f->err), 0);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, ids, &(Fence) { 0 }, &f->err), 0);
         assert_int_equal(ids[2], 1);
         assert_int_equal(ids[0], 2);
         assert_int_equal(ids[1], 3);
@@ -50,15 +50,15 @@ static void conflicting_ids_refused(void **state)
         static const char *const new_ones[] = { "a", "b", "c" };
         Fixture *f = *state;
 
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, first, FENCE_NONE, &f->err), 0);
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, taken, FENCE_NONE, &f->err), -EEXIST);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, first, &(Fence) { 0 }, &f->err), 0);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, taken, &(Fence) { 0 }, &f->err), -EEXIST);
         assert_non_null(strstr(f->err.text, "the ID of node n1"));
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, changed, FENCE_NONE, &f->err), -EEXIST);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, changed, &(Fence) { 0 }, &f->err), -EEXIST);
         assert_non_null(strstr(f->err.text, "was given 2"));
-        assert_int_equal(host_ids_assign(&f->paths, new_ones, 3, same, FENCE_NONE, &f->err), -EEXIST);
+        assert_int_equal(host_ids_assign(&f->paths, new_ones, 3, same, &(Fence) { 0 }, &f->err), -EEXIST);
         /* Nothing was written. */
         memset(first, 0, sizeof(first));
-        assert_int_equal(host_ids_assign(&f->paths, three, 3, first, FENCE_NONE, &f->err), 0);
+        assert_int_equal(host_ids_assign(&f->paths, three, 3, first, &(Fence) { 0 }, &f->err), 0);
         assert_int_equal(first[2], 3);
 }
 

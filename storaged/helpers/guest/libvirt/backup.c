@@ -9,10 +9,13 @@
 #include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/export.h"
 #include "helpers/guest/libvirt/firmware.h"
+#include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/host-resources.h"
+#include "helpers/guest/libvirt/secret.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
+#include "wire/secret-name.h"
 
 #define CHILD_EACH(child, parent, name) \
         for (xmlNode *child = xml_child(parent, name); child; child = xml_next(child->next, name))
@@ -32,16 +35,37 @@ static bool has_slot(json_object *slots, const char *slot)
 
 /* --- describing a guest for its backup */
 
+/*
+ * Describes a stopped guest's encrypted disk. Its image is copied as it is, byte by byte, so that the backup is
+ * encrypted, too. The layers of a chain could only be merged with the key.
+ */
+static int describe_encrypted(const xmlNode *disk, json_object *row, struct storaged_error *err)
+{
+        if (xml_child(xml_child(disk, "backingStore"), "source"))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(ENCRYPTED_DISK_HAS_LAYERS,
+                            "its encrypted disk %s has a backing file: merge the layers with `virsh blockpull`"),
+                        get_slot(disk));
+        JSON_SET(row, J_BOOL01("encrypted", true));
+        return 0;
+}
+
 static int add_disk(virDomain *domain, const xmlNode *disk, json_object *args, json_object *disks,
                     struct storaged_error *err)
 {
         const bool is_sliced = xml_child(xml_child(disk, "source"), "slices");
+        const bool is_own = !str_eq(xml_get(disk, "device"), "lun") && !xml_child(disk, "shareable");
+        const bool is_stopped = virDomainIsActive(domain) != 1;
         json_object *row = JSON_OBJECT(J_STRING("slot", get_slot(disk)),
                                        J_STRING("format", xml_get(xml_child(disk, "driver"), "type") ?: "raw"));
 
         json_array_append(disks, row);
-        TRY(export_check_disk(domain, disk, err));
-        if (is_sliced && virDomainIsActive(domain) != 1)
+        if (export_is_encrypted(disk) && is_stopped && is_own)
+                TRY(describe_encrypted(disk, row, err));
+        else
+                TRY(export_check_disk(domain, disk, err));
+        if (is_sliced && is_stopped)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(SLICED_DISK_NEEDS_QEMU,
                                      "its disk %s is a slice of an image: start it, also with `virsh start --paused`"),
@@ -83,6 +107,33 @@ static int pack_definition(virDomain *domain, xmlDoc *current, char **ret, struc
         return packed_encode(text, strlen(text), ret);
 }
 
+/* Names the secrets that a restored guest needs. Its disks get new sources, so their logins don't count. */
+static json_object *list_secrets(xmlDoc *doc, json_object *excluded)
+{
+        AUTO(xmlFreeDocp) xmlDoc *restored = xmlCopyDoc(doc, 1);
+        json_object *names = json_array();
+
+        alloc_check(restored);
+        JSON_EACH (slot, excluded)
+                xml_remove(disk_xml_find(restored, json_object_get_string(slot)));
+        DISK_EACH (disk, restored) {
+                if (!export_takes_disk(disk))
+                        continue;
+                xml_remove(xml_child(disk, "auth"));
+                xml_remove(xml_child(disk, "backingStore"));
+                xml_remove(xml_child(xml_child(disk, "source"), "auth"));
+        }
+        AUTO_JSON *needs = secrets_list_needed(restored);
+        JSON_EACH (need, needs) {
+                const char *usage = json_get_string(need, "usage");
+                char storage[STORAGE_ID_MAX];
+
+                if (!usage || !secret_name_get_storage(usage, storage)) /* storaged provides its own again */
+                        alloc_check(json_push_unique(names, json_get_string(need, "uuid") ?: usage) >= 0);
+        }
+        return names;
+}
+
 int backup_describe(virDomain *domain, const char *root, json_object *args, json_object **ret,
                     struct storaged_error *err)
 {
@@ -90,6 +141,7 @@ int backup_describe(virDomain *domain, const char *root, json_object *args, json
                                         J_VALUE("excluded", json_array()));
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *definition = NULL;
+        int autostart = 0;
 
         TRY(domain_read_xml(domain, 0, &doc, err));
         TRY(firmware_save(root, xmlDocGetRootElement(doc), json_get(answer, "files"), err));
@@ -103,7 +155,9 @@ int backup_describe(virDomain *domain, const char *root, json_object *args, json
         }
         TRY(pack_definition(domain, doc, &definition, err));
         JSON_SET(json_get(answer, "files"), J_STRING("xml", definition));
-        JSON_SET(answer, J_BOOL01("active", xml_get(xmlDocGetRootElement(doc), "id")));
+        (void) virDomainGetAutostart(domain, &autostart);
+        JSON_SET(answer, J_BOOL01("active", xml_get(xmlDocGetRootElement(doc), "id")), J_BOOL01("autostart", autostart),
+                 J_VALUE("secrets", list_secrets(doc, json_get(answer, "excluded"))));
         *ret = TAKE(answer);
         return 0;
 }
@@ -120,6 +174,8 @@ static void set_text(xmlNode *node, const char *text)
 
 static void free_ports(xmlNode *graphics)
 {
+        if (xml_get(graphics, "websocket"))
+                alloc_check(xml_set(graphics, "websocket", "-1"));
         if (!xml_get(graphics, "port") && !xml_get(graphics, "tlsPort"))
                 return;
         (void) xmlUnsetProp(graphics, BAD_CAST "port");
@@ -140,7 +196,9 @@ static void separate_from_original(xmlNode *domain, const char *uuid)
         CHILD_EACH(interface, devices, "interface")
         {
                 xml_remove(xml_child(interface, "mac"));
-                xml_remove(xml_child(interface, "target"));
+                /* A tap device that libvirt does not manage is the guest's only way to its network. */
+                if (!str_eq(xml_get(xml_child(interface, "target"), "managed"), "no"))
+                        xml_remove(xml_child(interface, "target"));
                 (void) xmlUnsetProp(xml_child(xml_child(interface, "virtualport"), "parameters"),
                                     BAD_CAST "interfaceid");
         }
@@ -166,8 +224,6 @@ static int set_disk(virConnect *connection, xmlNode *disk, json_object *target, 
 {
         if (!target)
                 return error_set(err, -EBADMSG, MSG(BACKUP_LACKS_DISK, "the backup lacks the disk %s"), get_slot(disk));
-        if (!json_get(target, "path")) /* in a dry run */
-                return 0;
         TRY(disk_xml_set_source(connection, disk, target, err));
         alloc_check(disk_xml_cache_tables(disk, NULL, json_get_uint(target, "size", 0)));
         return 0;
@@ -183,7 +239,7 @@ static int set_disks(virConnect *connection, xmlDoc *doc, json_object *args, str
 
                 if (export_takes_disk(disk))
                         TRY(set_disk(connection, disk, json_get(json_get(args, "disks"), get_slot(disk)), err));
-                else if (str_eq(xml_get(disk, "device"), "cdrom") && xml_get(source, "file"))
+                else if (str_eq(xml_get(disk, "device"), "cdrom") && xml_get_either(source, "file", "volume"))
                         alloc_check(xml_set(source, "startupPolicy", "optional"));
         }
         return 0;
@@ -202,6 +258,42 @@ static int check_absent(virDomain *found, struct storaged_error *err)
         return virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ? 0 : domain_fail(ACTION_MSG(TO_FIND_IT, "find it"), err);
 }
 
+/*
+ * Fails if libvirt would reject the definition, or lacks a secret, without which the data is of no use. Whatever else
+ * this node lacks can be added later, so the answer only names it.
+ */
+static int try_definition(virConnect *connection, const char *root, xmlDoc *doc, json_object *args, json_object *answer,
+                          struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *text = xml_to_text(doc);
+        AUTO_JSON *query = JSON_OBJECT(J_STRING("xml", text), J_COPY("keyrings", args)), *fit = NULL;
+
+        TRY(definition_check(connection, text, err));
+        TRY(secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err));
+        if (secrets_check(connection, doc, &why) < 0)
+                return error_set(err, why.code,
+                                 MSG(RESTORE_LACKS_SECRET,
+                                     "%s, with the value that the original had. Without it, only --disks-only works"),
+                                 why.text);
+        if (fit_check_definition(connection, root, query, &fit, &why) < 0)
+                JSON_SET(answer, J_STRING("lacks", why.text));
+        return 0;
+}
+
+static int define(virConnect *connection, xmlDoc *doc, json_object *args, struct storaged_error *err)
+{
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+
+        TRY(domain_store(connection, doc, err));
+        if (!json_get_bool(args, "autostart", false))
+                return 0;
+        domain = virDomainLookupByUUIDString(connection, json_get_string(args, "uuid"));
+        return virDomainSetAutostart(domain, 1) < 0
+                       ? domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err)
+                       : 0;
+}
+
 int backup_define(virConnect *connection, const char *root, json_object *args, json_object **ret,
                   struct storaged_error *err)
 {
@@ -215,14 +307,11 @@ int backup_define(virConnect *connection, const char *root, json_object *args, j
         text = xstrndup(packed, len);
         TRY(domain_parse(text, &doc, err));
         set_identity(xmlDocGetRootElement(doc), args, ret);
+        if (!*ret)
+                *ret = json_empty_object();
         TRY(set_disks(connection, doc, args, err));
         TRY(check_absent(virDomainLookupByName(connection, json_get_string(args, "name") ?: ""), err));
         TRY(check_absent(virDomainLookupByUUIDString(connection, json_get_string(args, "uuid") ?: ""), err));
         TRY(firmware_restore(root, xmlDocGetRootElement(doc), files, is_dry_run, err));
-        if (!is_dry_run)
-                return domain_store(connection, doc, err);
-        free(TAKE(text));
-        text = xml_to_text(doc);
-        alloc_check(text);
-        return definition_check(connection, text, err);
+        return is_dry_run ? try_definition(connection, root, doc, args, *ret, err) : define(connection, doc, args, err);
 }

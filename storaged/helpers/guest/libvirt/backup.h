@@ -7,8 +7,9 @@
 #include "helpers/guest/libvirt/domain.h"
 
 /*
- * Runs "backup-describe". Returns {"files", "active", "disks": [{"slot", "format", "volume"?, "path"?}], "excluded":
- * slots}. Fails if a disk can't be saved, unless args["exclude"] has its slot.
+ * Runs "backup-describe". Returns {"files", "active", "autostart", "disks": [{"slot", "format", "volume"?, "path"?,
+ * "encrypted"?}], "excluded": slots, "secrets": names}. Fails if a disk can't be saved, unless args["exclude"] has its
+ * slot.
  */
 int backup_describe(virDomain *domain, const char *root, json_object *args, json_object **ret,
                     struct storaged_error *err);
@@ -18,7 +19,8 @@ int backup_describe(virDomain *domain, const char *root, json_object *args, json
  *   name, uuid   the guest's identity. If the UUID is new, the guest also gets new MAC addresses
  *   disks        {SLOT: a target for disk_xml_set_source()}
  *   excluded     the slots of the disks that the backup lacks, which are removed from the definition
- *   dry-run      only checks that nothing is in the way
+ *   autostart    whether the guest starts with its node
+ *   dry-run      only checks that nothing is in the way. The answer's "lacks" names what this node lacks to start it
  *
  * If the UUID is new, the answer is that of host_resources_separate().
  */

@@ -6,6 +6,7 @@
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/agent.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
 
@@ -53,13 +54,6 @@ static int read_progress(virDomain *domain, const char *slot, json_object **ret,
         return 0;
 }
 
-static bool may_have_agent(virDomain *domain)
-{
-        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, 0);
-
-        return !xml || strstr(xml, "name='org.qemu.guest_agent.0' state='connected'");
-}
-
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err)
 {
@@ -70,7 +64,7 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         if (str_eq(op, "progress"))
                 return read_progress(domain, json_get_string(args, "slot") ?: "", ret, err);
         if (str_eq(op, "has-agent")) {
-                *ret = JSON_OBJECT(J_BOOL01("connected", may_have_agent(domain)));
+                *ret = JSON_OBJECT(J_BOOL01("connected", agent_may_be_connected(domain)));
                 return 0;
         }
         if (str_eq(op, "suspend"))
@@ -88,73 +82,4 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         if (json_get_bool(args, "with-disk-use", false) && state == VIR_DOMAIN_PAUSED && !is_waiting)
                 TRY(add_disk_use(domain, *ret, err));
         return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;
-}
-
-/* --- freezing and thawing the file systems */
-
-/* VIR_ERR_AGENT_COMMAND_FAILED, which the headers of older releases of libvirt lack. Those report an internal error. */
-#define AGENT_COMMAND_FAILED 113
-
-/*
- * Returns whether the last error is the agent's own answer to a command. libvirt uses the same codes when it gets no
- * answer, but then does not name the command.
- */
-static bool has_agent_refused(void)
-{
-        const int code = virGetLastErrorCode();
-
-        return (code == VIR_ERR_INTERNAL_ERROR || code == AGENT_COMMAND_FAILED) &&
-               strstr(virGetLastErrorMessage(), "guest-");
-}
-
-/* Sends the agent a command that changes nothing. */
-static bool does_agent_answer(virDomain *domain)
-{
-        long long seconds;
-        unsigned nanoseconds;
-
-        return virDomainGetTime(domain, &seconds, &nanoseconds, 0) >= 0 || has_agent_refused();
-}
-
-int control_freeze(virDomain *domain, struct storaged_error *err)
-{
-        int r;
-
-        /* An agent that is missing or hangs is not asked to freeze, so that its guest is known not to be frozen. */
-        if (!does_agent_answer(domain))
-                return CONTROL_NOT_FROZEN;
-        if (virDomainFSFreeze(domain, NULL, 0, 0) >= 0)
-                return CONTROL_FROZEN;
-        if (has_agent_refused())
-                return CONTROL_NOT_FROZEN;
-        r = error_set(
-                err, -EIO,
-                MSG(FREEZE_NOT_CONFIRMED,
-                    "its agent has not confirmed the freeze (%s): storaged thaws it as soon as the agent answers; "
-                    "try again then"),
-                virGetLastErrorMessage());
-        return virDomainFSThaw(domain, NULL, 0, 0) >= 0 ? CONTROL_NOT_FROZEN : r;
-}
-
-int control_thaw(virDomain *domain, enum control_freezing known, struct storaged_error *err)
-{
-        bool has_refused;
-        int r;
-
-        if (virDomainFSThaw(domain, NULL, 0, 0) >= 0)
-                return 0;
-        has_refused = has_agent_refused();
-        r = domain_fail("thaw it", err);
-        if (known == FREEZE_CERTAIN)
-                return r;
-        if (has_refused || virDomainIsActive(domain) == 0)
-                return 0;
-        return known == FREEZE_HAD_AGENT || may_have_agent(domain) ? r : 0;
-}
-
-enum control_freezing control_read_freezing(json_object *args)
-{
-        if (json_get(args, "frozen"))
-                return FREEZE_CERTAIN;
-        return json_get(args, "had-agent") ? FREEZE_HAD_AGENT : FREEZE_UNKNOWN;
 }

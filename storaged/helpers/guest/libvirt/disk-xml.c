@@ -209,16 +209,50 @@ static bool add_slice(xmlNode *source, json_object *size)
                xml_set(slice, "size", json_object_get_string(size));
 }
 
+void disk_xml_set_format(xmlNode *disk, const char *format)
+{
+        xmlNode *driver = xml_child(disk, "driver");
+
+        if (!driver)
+                driver = xml_add(disk, "driver");
+        alloc_check(xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format));
+        if (str_eq(format, "qcow2"))
+                return;
+        xml_remove(xml_child(driver, "metadata_cache"));
+        (void) xmlUnsetProp(driver, BAD_CAST "discard_no_unref");
+}
+
+static json_object *describe_layer(virConnect *connection, const xmlNode *layer, json_object *places)
+{
+        const xmlNode *data = xml_child(xml_child(xml_child(layer, "source"), "dataStore"), "source");
+        json_object *row = JSON_OBJECT(J_STRING("format", xml_get(disk_xml_get_format(layer), "type")),
+                                       J_STRING("data-file", xml_get_either(data, "file", "dev")));
+
+        alloc_check(disk_xml_locate(connection, layer, places, row) >= 0);
+        return row;
+}
+
+json_object *disk_xml_describe_chain(virConnect *connection, xmlNode *disk, json_object *places)
+{
+        json_object *layers = json_array();
+        bool is_closed = false;
+
+        LAYER_EACH (layer, disk) {
+                json_array_append(layers, describe_layer(connection, layer, places));
+                is_closed = xml_child(layer, "backingStore") != NULL;
+        }
+        return JSON_OBJECT(J_VALUE("layers", layers), J_BOOL01("closed", is_closed));
+}
+
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err)
 {
         const char *path = json_get_string(target, "path") ?: "", *format = json_get_string(target, "format");
         bool is_rbd = str_skip(path, "rbd:"), is_device = path_is_device(path);
         xmlNode *old = xml_child(disk, "source"), *source = xml_add(disk, "source"), *label;
-        xmlNode *driver = xml_child(disk, "driver");
         const char *local_type = is_device ? "block" : "file";
 
-        if (!driver)
-                driver = xml_add(disk, "driver");
+        if (!xml_child(disk, "driver"))
+                (void) xml_add(disk, "driver");
         if (!is_rbd && !path_is_local(path))
                 return error_set(
                         err, -EOPNOTSUPP,
@@ -226,21 +260,17 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
                         path);
         if (!source || !xml_set(disk, "type", is_rbd ? "network" : local_type))
                 return -ENOMEM;
-        if (format && !xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format))
-                return -ENOMEM;
+        if (format)
+                disk_xml_set_format(disk, format);
         if (json_get(target, "slice") && !add_slice(source, json_get(target, "slice")))
                 return -ENOMEM;
         while (!is_rbd && (label = xml_child(old, "seclabel"))) {
                 xmlUnlinkNode(label);
                 (void) xmlAddChild(source, label);
         }
+        if (json_get(target, "encrypted") && xml_child(old, "encryption"))
+                alloc_check(xmlAddChild(source, xmlCopyNode(xml_child(old, "encryption"), 1)));
         xml_remove(old);
-        /*
-         * Remove the metadata cache size, because libvirt refuses to start a guest that sets it on a format other than
-         * qcow2.
-         */
-        if (format && !str_eq(format, "qcow2"))
-                xml_remove(xml_child(driver, "metadata_cache"));
         xml_remove(xml_child(disk, "auth"));
         xml_remove(xml_child(disk, "backingStore")); /* libvirt reads the new chain from the image */
         if (is_rbd)

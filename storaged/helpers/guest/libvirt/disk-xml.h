@@ -47,7 +47,15 @@ char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source);
 /* Finds the volume behind the source of a <disk> or <mirror>, and describes it as place_describe() does. */
 int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret);
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
-/* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
+/* Returns {"layers": [{"format"?, "path"?, "volume"?, "data-file"?}], "closed": whether the last has no backing file}.
+ */
+json_object *disk_xml_describe_chain(virConnect *connection, xmlNode *disk, json_object *places);
+/* Sets the disk's format, and removes the options that libvirt allows only with qcow2. */
+void disk_xml_set_format(xmlNode *disk, const char *format);
+/*
+ * Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes, "encrypted"?:
+ * the data is still encrypted as before}.
+ */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
 /* Returns the XML of a new <disk>. `args` is a target for disk_xml_set_source(), with "disk" (vda) and "size". */
 int disk_xml_describe_new(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);

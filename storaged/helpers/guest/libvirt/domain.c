@@ -106,10 +106,11 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
 {
         const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
         const char *seen = xml_get(get_slice(node), "size");
+        AUTO(freep) char *serial = (char *) xmlNodeGetContent(xml_child(node, "serial"));
         json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
 
         JSON_SET(disk, J_STRING("key", xml_get(xml_child(node, "target"), "dev") ?: ""),
-                 J_STRING("format", xml_get(driver, "type")),
+                 J_STRING("format", xml_get(driver, "type")), J_TEXT("serial", serial),
                  J_BOOL01("unmaps", is_live && can_unmap(connection, driver)),
                  J_BOOL01("detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")),
                  J_IF(!is_live && xml_child(node, "backingStore"), J_BOOL01("fixed-chain", true)),
@@ -336,6 +337,8 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
                 TRY(disk_xml_locate(connection, node, places, disk));
                 is_new = guestconf_disk_is(disk, to);
                 is_found |= is_new;
+                if (is_new && json_get(pair, "format")) /* a pivot keeps the options of the old format */
+                        disk_xml_set_format(node, json_get_string(pair, "format"));
                 /*
                  * Remove the empty <backingStore> that a pivot leaves, because it would hide the data below a later
                  * snapshot.

@@ -6,7 +6,6 @@
 #include <libxml/parser.h>
 #include <limits.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <time.h>
 
 #include "base/alloc.h"
@@ -14,22 +13,21 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "base/vec.h"
-#include "helpers/guest/libvirt/control.h"
+#include "helpers/guest/libvirt/agent.h"
 #include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/grant.h"
+#include "helpers/guest/libvirt/scratch.h"
 #include "wire/domain-xml.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-#define SCRATCH "/var/lib/libvirt/images"
-#define OURS "storaged-export"
 #define PARTIAL ".partial"
-/* The free space to keep for a backup's scratch files. It is more than a guest writes between two checks. */
-#define RESERVE_BYTES (UINT64_C(1) << 30)
 #define STATE_MAX (128u << 20)
+#define END_POLL_USEC 20000
+#define END_POLLS 1500
 
 typedef struct Export {
         virDomain *domain;
@@ -48,7 +46,7 @@ bool export_takes_disk(const xmlNode *disk)
                                                                               !xml_child(disk, "shareable")));
 }
 
-static bool is_encrypted(const xmlNode *disk)
+bool export_is_encrypted(const xmlNode *disk)
 {
         LAYER_EACH (layer, (xmlNode *) disk)
                 if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
@@ -58,12 +56,17 @@ static bool is_encrypted(const xmlNode *disk)
 
 int export_check_disk(virDomain *domain, const xmlNode *disk, struct storaged_error *err)
 {
-        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || is_encrypted(disk))
-                return error_set(
-                        err, -EOPNOTSUPP,
-                        MSG(DISK_ENCRYPTED_SHARED_PASSED,
-                            "its disk %s is encrypted, shared or passed through: back it up from inside the guest"),
-                        xml_get(xml_child(disk, "target"), "dev") ?: "");
+        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable"))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(DISK_SHARED_OR_PASSED,
+                                     "its disk %s is shared or passed through: back it up from inside the guest"),
+                                 xml_get(xml_child(disk, "target"), "dev") ?: "");
+        if (export_is_encrypted(disk))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(DISK_ENCRYPTED_AND_RUNNING,
+                                     "its disk %s is encrypted, and a copy through QEMU would be "
+                                     "plain text: stop the guest, and run `pvesm guest backup`"),
+                                 xml_get(xml_child(disk, "target"), "dev") ?: "");
         return virDomainIsActive(domain) != 0 ? domain_check_nbd(virDomainGetConnect(domain), disk, err) : 0;
 }
 
@@ -212,60 +215,18 @@ static int op_commit(const Export *x)
 
 /* --- starting and ending libvirt's backup job */
 
-static int op_check(const Export *x)
-{
-        char path[PATH_MAX];
-        struct statvfs space;
-
-        (void) snprintf(path, sizeof(path), "%s" SCRATCH, x->root);
-        if (statvfs(path, &space) < 0)
-                return error_set(x->err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
-        if ((uint64_t) space.f_bavail * space.f_frsize >= RESERVE_BYTES)
-                return 0;
-        return error_set(
-                x->err, -ENOSPC,
-                MSG(LESS_GIB_LEFT_WHAT_GUEST,
-                    "%s has less than 1 GiB left for what the guest overwrites during the export: make room there"),
-                path);
-}
-
-static int op_drop(const Export *x)
-{
-        AUTO(globfree) glob_t files = { 0 };
-        char pattern[PATH_MAX];
-        bool has_grown = false;
-
-        (void) snprintf(pattern, sizeof(pattern), "%s" SCRATCH "/" OURS "-%s-*.qcow2", x->root, x->uuid);
-        (void) glob(pattern, 0, NULL, &files);
-        for (size_t i = 0; i < files.gl_pathc; i++) {
-                AUTO(closep) int fd = open(files.gl_pathv[i], O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-
-                has_grown |= fd >= 0 && lseek(fd, 0, SEEK_END) > 0 && ftruncate(fd, 0) == 0;
-        }
-        return (*x->ret = TEXTS("exists", files.gl_pathc > 0 ? "1" : NULL, "grown", has_grown ? "1" : NULL)) ? 0
-                                                                                                             : -ENOMEM;
-}
-
-int export_check_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
-                         struct storaged_error *err)
-{
-        Export x = { .root = root, .ret = ret, .err = err };
-
-        (void) snprintf(x.uuid, sizeof(x.uuid), "%s", uuid ?: "");
-        return json_get(args, "drop") ? op_drop(&x) : op_check(&x);
-}
-
 static bool describe_disk(const Export *x, const char *target, xmlNode *list)
 {
+        AUTO(freep) char *path = scratch_name_file(x->root, x->args, x->uuid, target);
         xmlNode *disk = xml_add(list, "disk");
-        AUTO(freep) char *path = NULL;
 
-        if (str_printf(&path, "%s" SCRATCH "/" OURS "-%s-%s.qcow2", x->root, x->uuid, target) < 0)
-                return false;
-        /* Remove a scratch file that a power cut may have left, because libvirt refuses an existing file. */
-        (void) unlink(path);
         return xml_set(disk, "name", target) && xml_set(disk, "type", "file") &&
                xml_set(xml_add(disk, "scratch"), "file", path);
+}
+
+static int op_scratch(const Export *x)
+{
+        return scratch_create(x->domain, x->root, x->uuid, x->args, x->err);
 }
 
 /* Chooses a path for the NBD socket in the guest's private directory, where AppArmor and SELinux let QEMU create it. */
@@ -302,33 +263,44 @@ static int op_begin(const Export *x)
                                  NULL, NULL, 0);
         AUTO(freep) char *socket = NULL, *text = NULL;
         xmlNode *backup = xmlDocGetRootElement(doc);
-        bool is_frozen;
         int r;
 
-        TRY(op_check(x));
         TRY(name_socket(x, &socket));
         JSON_EACH (target, json_get(x->args, "disks"))
                 if (!describe_disk(x, json_object_get_string(target), xml_child(backup, "disks")))
                         return -ENOMEM;
         if (!xml_set(xml_child(backup, "server"), "socket", socket + strlen(x->root)) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
-        is_frozen = TRY(control_freeze(x->domain, x->err)) == CONTROL_FROZEN;
-        r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0
+        r = virDomainBackupBegin(x->domain, text, NULL, VIR_DOMAIN_BACKUP_BEGIN_REUSE_EXTERNAL) < 0
                     ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), x->err)
                     : 0;
-        if (is_frozen && control_thaw(x->domain, FREEZE_CERTAIN, x->err) < 0)
+        if (json_get(x->args, "frozen") && agent_thaw(x->domain, FREEZE_CERTAIN, x->err) < 0)
                 r = x->err->code;
-        *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
+        *x->ret = TEXTS("socket", socket);
         return r;
 }
 
+static bool is_in_our_backup(virDomain *domain)
+{
+        AUTO(freep) char *backup = virDomainBackupGetXMLDesc(domain, 0);
+
+        return backup && strstr(backup, "/" SCRATCH_PREFIX);
+}
+
+/* Waits until the backup is gone, because QEMU may write to the scratch files until then. */
 static int op_end(const Export *x)
 {
-        AUTO(freep) char *backup = virDomainBackupGetXMLDesc(x->domain, 0);
-
-        if (backup && strstr(backup, "/" OURS "-") && virDomainAbortJob(x->domain) < 0)
+        if (is_in_our_backup(x->domain) && virDomainAbortJob(x->domain) < 0)
                 return domain_fail(ACTION_MSG(TO_END_IT, "end it"), x->err);
-        return json_get(x->args, "thaw") ? control_thaw(x->domain, control_read_freezing(x->args), x->err) : 0;
+        if (json_get(x->args, "thaw"))
+                TRY(agent_thaw(x->domain, agent_read_freezing(x->args), x->err));
+        for (unsigned n = 0; is_in_our_backup(x->domain); n++) {
+                if (n == END_POLLS)
+                        return error_set(x->err, -EBUSY,
+                                         MSG(BACKUP_STILL_ENDING, "libvirt is still ending the backup"));
+                (void) usleep(END_POLL_USEC);
+        }
+        return 0;
 }
 
 int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
@@ -338,8 +310,8 @@ int export_run_in_domain(virDomain *domain, const char *root, const char *op, js
                 const char *name;
                 int (*run)(const Export *x);
         } ops[] = {
-                { "prepare", op_prepare }, { "begin", op_begin },     { "end", op_end },
-                { "commit", op_commit },   { "discard", op_discard },
+                { "prepare", op_prepare }, { "begin", op_begin },   { "end", op_end },
+                { "arm", op_scratch },     { "commit", op_commit }, { "discard", op_discard },
         };
         Export x = { domain, root, json_get_string(args, "directory") ?: "", .args = args, .ret = ret, .err = err };
         const time_t now = time(NULL);

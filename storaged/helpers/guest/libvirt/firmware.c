@@ -91,6 +91,8 @@ static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
         const char *given = source ? xml_get(source, "file") : text;
         const char *path = given ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
 
+        if (str_eq(xml_get(xml_child(os, "loader"), "stateless"), "yes"))
+                return 0;
         if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name)
                 return 0;
         if (!source && !*path)

@@ -16,6 +16,7 @@
 static const char *const shared_resources[] = {
         DEVICES "filesystem[not(readonly) and @type!='ram']",
         DEVICES "hostdev",
+        DEVICES "interface[target/@managed='no']",
         DEVICES "interface[@type='hostdev' or @type='vhostuser' or @type='vdpa' or @type='server' or @type='udp']",
         DEVICES "*[not(self::interface)][@type='unix' or @type='tcp' or @type='udp' or @type='dev' or @type='file' or "
                 "@type='pipe'][not(self::disk or self::filesystem)][source or @path]",
@@ -60,7 +61,9 @@ static void describe(xmlNode *node, json_object *texts)
 {
         const xmlNode *source = xml_child(node, "source") ?: node;
         const xmlNode *device = xmlStrEqual(node->name, BAD_CAST "backend") ? node->parent : node;
-        const char *path = get_path(source);
+        const char *tap =
+                xmlStrEqual(device->name, BAD_CAST "interface") ? xml_get(xml_child(node, "target"), "dev") : NULL;
+        const char *path = get_path(source) ?: tap;
         AUTO(freep) char *text = xasprintf("<%s>%s%s", (const char *) device->name, path ? " " : "", path ?: "");
 
         json_array_append(texts, json_string(text));

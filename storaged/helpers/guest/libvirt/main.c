@@ -6,13 +6,16 @@
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/agent.h"
 #include "helpers/guest/libvirt/backup.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/ceph.h"
 #include "helpers/guest/libvirt/control.h"
+#include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/event.h"
 #include "helpers/guest/libvirt/export.h"
@@ -24,12 +27,14 @@
 #include "helpers/guest/libvirt/migrate.h"
 #include "helpers/guest/libvirt/plug.h"
 #include "helpers/guest/libvirt/pools.h"
+#include "helpers/guest/libvirt/scratch.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
 #include "helpers/guest/libvirt/tune.h"
 #include "helpers/guest/lookup.h"
 #include "host/serve.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -50,6 +55,32 @@ static int op_describe(const Call *c, struct storaged_error *err)
 static int op_switch(const Call *c, struct storaged_error *err)
 {
         return domain_switch(c->domain, c->places, json_get(c->args, "pairs"), err);
+}
+
+static int op_chain(const Call *c, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+
+        TRY(domain_read_xml(c->domain, VIR_DOMAIN_XML_INACTIVE, &doc, err));
+        *c->ret = disk_xml_describe_chain(virDomainGetConnect(c->domain), disk_xml_find(doc, c->disk), c->places);
+        return 0;
+}
+
+/* Checks that libvirt would accept the guest's definition if the disk had args["format"]. */
+static int op_try_format(const Call *c, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *text = NULL;
+
+        TRY(domain_read_xml(c->domain, VIR_DOMAIN_XML_INACTIVE, &doc, err));
+        xmlNode *disk = disk_xml_find(doc, c->disk);
+        if (!disk)
+                return 0;
+        disk_xml_set_format(disk, json_get_string(c->args, "format") ?: "raw");
+        xml_remove(xml_child(disk, "backingStore"));
+        text = xml_to_text(doc);
+        alloc_check(text);
+        return definition_check(virDomainGetConnect(c->domain), text, err);
 }
 
 /* Starts a block copy. SYNCHRONOUS_WRITES is not used, because cancelling such a copy can crash QEMU 7.2. */
@@ -102,10 +133,8 @@ static const struct {
         const char *name;
         int (*run)(const Call *c, struct storaged_error *err);
 } ops[] = {
-        { "describe", op_describe },
-        { "switch", op_switch },
-        { "copy", op_copy },
-        { "destroy", op_destroy },
+        { "describe", op_describe },     { "switch", op_switch }, { "chain", op_chain },
+        { "try-format", op_try_format }, { "copy", op_copy },     { "destroy", op_destroy },
 };
 
 static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
@@ -127,6 +156,22 @@ static int list_domains(virConnect *connection, json_object *places, json_object
                         r = 0;
         }
         return *ret ? r : -ENOMEM;
+}
+
+/* Like list_domains(), for the one domain with this name or UUID. */
+static int list_one_domain(virConnect *connection, const char *name, json_object *places, json_object **ret,
+                           struct storaged_error *err)
+{
+        AUTO(virDomainFreep) virDomain *domain = virDomainLookupByUUIDString(connection, name);
+        json_object *guest = NULL;
+
+        if (!domain)
+                domain = virDomainLookupByName(connection, name);
+        if (!domain)
+                return list_domains(connection, places, ret, err);
+        TRY(domain_describe(domain, places, &guest, err));
+        *ret = json_array();
+        return json_push(*ret, guest);
 }
 
 static virConnect *connect_below(const char *root)
@@ -156,6 +201,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort");
         char point[64];
 
+        if (str_eq(op, "list") && json_get(args, "domain"))
+                return list_one_domain(connection, json_get_string(args, "domain"), c.places, ret, err);
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
         if (str_eq(op, "new-disk"))
@@ -187,6 +234,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_skip(op, "agent-"))
+                return agent_run_in_domain(domain, str_skip(op, "agent-"), args, ret, err);
         if (str_skip(op, "plug-"))
                 return plug_run_in_domain(domain, str_skip(op, "plug-"), args, ret, err);
         if (str_eq(op, "backup-describe"))
@@ -244,9 +293,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "write-firmware"))
                 return firmware_write(json_get_string(call, "root") ?: "", json_get(call, "args"), err);
         if (str_eq(op, "export-scratch"))
-                return export_check_scratch(json_get_string(call, "root") ?: "",
-                                            json_get_string(json_get(call, "guest"), "uuid"), json_get(call, "args"),
-                                            ret, err);
+                return scratch_run(json_get_string(call, "root") ?: "",
+                                   json_get_string(json_get(call, "guest"), "uuid"), json_get(call, "args"), ret, err);
         if (str_eq(op, "fingerprint"))
                 return migrate_fingerprint(json_get(call, "args"), ret, err);
         if (str_eq(op, "probe"))

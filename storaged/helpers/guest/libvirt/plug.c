@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/plug.h"
 
+#include <libvirt/virterror.h>
+#include <limits.h>
 #include <sys/param.h>
 
 #include "base/alloc.h"
@@ -13,6 +15,7 @@
 #define N_LETTERS 26
 #define N_NAMES (N_LETTERS * (N_LETTERS + 1))
 #define NAME_SIZE 8
+#define N_IDE_DRIVES 4
 
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
 
@@ -21,21 +24,34 @@ static bool is_virtio(const xmlNode *disk)
         return str_eq(xml_get(xml_child(disk, "target"), "bus"), "virtio");
 }
 
-static bool has_virtio_disk(xmlDoc *doc)
+/* Returns the first hard disk on that bus, or NULL. */
+static const xmlNode *find_disk_on(xmlDoc *doc, const char *bus)
 {
         DISK_EACH (disk, doc)
-                if (is_virtio(disk))
-                        return true;
-        return false;
-}
-
-static const xmlNode *find_scsi_disk(xmlDoc *doc)
-{
-        DISK_EACH (disk, doc)
-                if (str_eq(xml_get(xml_child(disk, "target"), "bus"), "scsi") &&
-                    !str_eq(xml_get(disk, "device"), "cdrom"))
+                if (str_eq(xml_get(xml_child(disk, "target"), "bus"), bus) && !str_eq(xml_get(disk, "device"), "cdrom"))
                         return disk;
         return NULL;
+}
+
+/* The buses that a new disk can get, the best first. */
+static const struct Bus {
+        const char *name, *prefix;
+        int n_names;
+        bool has_hot_plug;
+} buses[] = {
+        { "virtio", "vd", N_NAMES, true },
+        { "scsi", "sd", N_NAMES, true },
+        { "sata", "sd", N_NAMES, false },
+        { "ide", "hd", N_IDE_DRIVES, false },
+};
+
+/* Returns the best bus that has a disk of the guest, which may lack the drivers for the others. */
+static const struct Bus *find_usual_bus(xmlDoc *doc)
+{
+        for (size_t i = 0; i < ELEMENTSOF(buses); i++)
+                if (find_disk_on(doc, buses[i].name))
+                        return &buses[i];
+        return buses;
 }
 
 /* The names are vda to vdz, and then vdaa to vdzz. */
@@ -48,30 +64,70 @@ static void make_name(const char *prefix, int index, char ret[static NAME_SIZE])
 }
 
 /*
- * The new name follows the highest one in use, because libvirt sorts the disks by name, and boots from the first.
- * A guest that has SCSI disks and no virtio disk may lack the driver for virtio, so it gets another SCSI disk.
+ * Finds the name after the highest one in use, because libvirt sorts the disks by name, and boots from the first.
+ * Returns false if the bus has no such name.
  */
+static bool find_next_name(xmlDoc *current, xmlDoc *stored, const struct Bus *bus, char ret[static NAME_SIZE])
+{
+        int index = bus->n_names;
+
+        for (; index > 0; index--) {
+                make_name(bus->prefix, index - 1, ret);
+                if (disk_xml_find(current, ret) || disk_xml_find(stored, ret))
+                        break;
+        }
+        make_name(bus->prefix, index, ret);
+        return index < bus->n_names;
+}
+
 static int choose_name(virDomain *domain, json_object **ret, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *current = NULL, *stored = NULL;
-        const char *prefix = "vd";
         char name[NAME_SIZE];
-        int index = N_NAMES;
 
         TRY(domain_read_xml(domain, 0, &current, err));
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
-        if (find_scsi_disk(current) && !has_virtio_disk(current))
-                prefix = "sd";
-        for (; index > 0; index--) {
-                make_name(prefix, index - 1, name);
-                if (disk_xml_find(current, name) || disk_xml_find(stored, name))
-                        break;
-        }
-        if (index == N_NAMES)
+        const struct Bus *usual = find_usual_bus(current);
+        const bool can_plug = usual->has_hot_plug || virDomainIsActive(domain) == 0;
+        const struct Bus *bus = can_plug && find_next_name(current, stored, usual, name) ? usual : buses;
+
+        if (!find_next_name(current, stored, bus, name))
                 return error_set(err, -ENOSPC,
                                  MSG(NO_FREE_DISK_NAME, "the guest has no free name for a disk: remove a disk"));
-        make_name(prefix, index, name);
-        *ret = JSON_OBJECT(J_STRING("disk", name));
+        *ret = JSON_OBJECT(J_STRING("disk", name), J_STRING("bus", bus->name), J_STRING("usual-bus", usual->name));
+        return 0;
+}
+
+/* Returns whether the guest boots from the disk: the one with the lowest boot order, or else the first hard disk. */
+static bool is_boot_disk(xmlDoc *doc, const xmlNode *wanted)
+{
+        const xmlNode *first = NULL;
+        long lowest = 0;
+
+        DISK_EACH (disk, doc) {
+                const char *text = xml_get(xml_child(disk, "boot"), "order");
+                const long order = text ? strtol(text, NULL, 10) : LONG_MAX;
+
+                if (!str_eq(xml_get(disk, "device"), "cdrom") && (!first || order < lowest)) {
+                        first = disk;
+                        lowest = order;
+                }
+        }
+        return wanted && first == wanted;
+}
+
+static int describe_role(virDomain *domain, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+
+        TRY(domain_read_xml(domain, 0, &doc, err));
+        const xmlNode *disk = disk_xml_find(doc, json_get_string(args, "disk"));
+        const char *bus = xml_get(xml_child(disk, "target"), "bus");
+
+        *ret = JSON_OBJECT(J_BOOL01("boots", is_boot_disk(doc, disk)), J_STRING("bus", bus));
+        for (size_t i = 0; i < ELEMENTSOF(buses); i++)
+                if (str_eq(bus, buses[i].name))
+                        JSON_SET(*ret, J_BOOL01("hot-plug", buses[i].has_hot_plug));
         return 0;
 }
 
@@ -115,7 +171,7 @@ static int add_scsi_address(virDomain *domain, xmlNode *disk, struct storaged_er
 
         TRY(domain_read_xml(domain, 0, &current, err));
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
-        sibling = find_scsi_disk(current);
+        sibling = find_disk_on(current, "scsi");
         controller = sibling ? get_virtio_controller(sibling) : NULL;
         if (!controller)
                 return 0;
@@ -133,6 +189,18 @@ static int fail_request(virDomain *domain, const char *action, struct storaged_e
         return err->code;
 }
 
+static int complete_disk(virDomain *domain, xmlNode *disk, json_object *args, struct storaged_error *err)
+{
+        const char *bus = json_get_string(args, "bus");
+
+        alloc_check(xml_set(xml_child(disk, "target"), "bus", bus));
+        alloc_check(xml_set(xml_child(disk, "target"), "dev", json_get_string(args, "disk")));
+        alloc_check(xmlNewTextChild(disk, NULL, BAD_CAST "serial", BAD_CAST json_get_string(args, "serial")));
+        if (json_get_bool(args, "temporary", false))
+                alloc_check(xml_add(disk, "readonly"));
+        return str_eq(bus, "scsi") ? add_scsi_address(domain, disk, err) : 0;
+}
+
 static int attach(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         const bool is_running = json_get_bool(args, "running", false);
@@ -141,8 +209,7 @@ static int attach(virDomain *domain, json_object *args, struct storaged_error *e
         unsigned flags = 0;
 
         TRY(domain_parse(json_get_string(args, "xml") ?: "", &doc, err));
-        if (str_eq(xml_get(xml_child(xmlDocGetRootElement(doc), "target"), "bus"), "scsi"))
-                TRY(add_scsi_address(domain, xmlDocGetRootElement(doc), err));
+        TRY(complete_disk(domain, xmlDocGetRootElement(doc), args, err));
         text = xml_to_text(doc);
         alloc_check(text);
         if (virDomainIsActive(domain) != is_running)
@@ -151,11 +218,16 @@ static int attach(virDomain *domain, json_object *args, struct storaged_error *e
                         MSG(GUEST_STARTED_OR_STOPPED, "the guest has started or stopped meanwhile: try again"));
         if (is_running)
                 flags |= VIR_DOMAIN_AFFECT_LIVE;
-        if (virDomainIsPersistent(domain) != 0)
+        if (virDomainIsPersistent(domain) != 0 && !json_get_bool(args, "temporary", false))
                 flags |= VIR_DOMAIN_AFFECT_CONFIG;
-        if (virDomainAttachDeviceFlags(domain, text, flags) < 0)
-                return fail_request(domain, ACTION_MSG(TO_ATTACH_DISK, "attach the disk"), err);
-        return 0;
+        if (virDomainAttachDeviceFlags(domain, text, flags) >= 0)
+                return 0;
+        /* libvirt has no error code for this. If its words change, the user gets those. */
+        if (is_running && strstr(virGetLastErrorMessage(), "No more available PCI slots"))
+                return error_set(err, -EREMOTEIO,
+                                 MSG(NO_FREE_PCI_PORT,
+                                     "the running guest has no free PCI port: stop it, and add the disk then"));
+        return fail_request(domain, ACTION_MSG(TO_ATTACH_DISK, "attach the disk"), err);
 }
 
 static int detach_element(virDomain *domain, xmlNode *disk, bool is_running, struct storaged_error *err)
@@ -358,6 +430,8 @@ int plug_run_in_domain(virDomain *domain, const char *op, json_object *args, jso
                         return changes[i].run(domain, args, err);
         if (str_eq(op, "ask"))
                 return ask_guest(domain, args, ret, err);
+        if (str_eq(op, "role"))
+                return describe_role(domain, args, ret, err);
         if (str_eq(op, "origins"))
                 return read_origins(domain, args, ret, err);
         return choose_name(domain, ret, err);

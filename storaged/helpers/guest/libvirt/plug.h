@@ -6,10 +6,13 @@
 /*
  * Runs one of these operations:
  *
- *   name    returns {"disk"}, a name such as vdb after those of the running guest and its definition;
- *   attach  attaches args["xml"]. args["running"] is the state for which the caller has prepared the volume;
- *   detach  detaches args["disk"] from the running guest if args["running"], and otherwise from the definition.
- *           A running guest may give the disk up only later, or never.
+ *   name    returns {"disk": a name such as vdb after those of the running guest and its definition, "bus",
+ *           "usual-bus": that of the guest's disks, which the new one can't always get};
+ *   role    returns {"boots", "bus", "hot-plug"?} for args["disk"];
+ *   attach  attaches args["xml"] as "disk", with "bus" and "serial". "running" is the state for which the caller has
+ * prepared the volume. A "temporary" disk is read-only, and stays out of the definition; detach  detaches args["disk"]
+ * from the running guest if args["running"], and otherwise from the definition. A running guest may give the disk up
+ * only later, or never.
  *
  * These take an unsafe disk away from a running guest. They get its name as args["disk"], its source as args["path"],
  * and args["places"]. They do nothing to a disk of that name with another source.

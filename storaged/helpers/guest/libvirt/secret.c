@@ -15,6 +15,8 @@
 #include "base/try.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 #include "wire/secret-name.h"
 
 #define KEYRING_MAX 65536
@@ -269,19 +271,36 @@ static int get_usage_type(const char *type)
         return str_eq(type, "iscsi") ? VIR_SECRET_USAGE_TYPE_ISCSI : VIR_SECRET_USAGE_TYPE_VOLUME;
 }
 
+static void add_need(json_object *needs, const char *uuid, const char *usage, const char *type)
+{
+        if (uuid || usage)
+                json_array_append(
+                        needs, JSON_OBJECT(J_STRING("uuid", uuid), J_STRING("usage", usage), J_STRING("type", type)));
+}
+
+json_object *secrets_list_needed(xmlDoc *domain)
+{
+        xmlNode *devices = xml_child(xmlDocGetRootElement(domain), "devices");
+        json_object *needs = json_array();
+
+        SECRET_EACH(node, domain)
+        add_need(needs, xml_get(node, "uuid"), xml_get(node, "usage"), xml_get(node, "type"));
+        for (xmlNode *tpm = xml_child(devices, "tpm"); tpm; tpm = xml_next(tpm->next, "tpm"))
+                add_need(needs, xml_get(xml_child(xml_child(tpm, "backend"), "encryption"), "secret"), NULL, NULL);
+        return needs;
+}
+
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)
 {
-        SECRET_EACH(node, domain)
-        {
-                const char *uuid = xml_get(node, "uuid"), *usage = xml_get(node, "usage"),
-                           *type = xml_get(node, "type");
-                AUTO(virSecretFreep) virSecret *secret = NULL;
-                int kind = get_usage_type(type);
+        AUTO_JSON *needs = secrets_list_needed(domain);
 
-                if (!uuid && !usage)
-                        continue;
-                secret = uuid ? virSecretLookupByUUIDString(connection, uuid)
-                              : virSecretLookupByUsage(connection, kind, usage);
+        JSON_EACH (need, needs) {
+                const char *uuid = json_get_string(need, "uuid"), *usage = json_get_string(need, "usage");
+                AUTO(virSecretFreep) virSecret *secret = NULL;
+
+                secret =
+                        uuid ? virSecretLookupByUUIDString(connection, uuid)
+                             : virSecretLookupByUsage(connection, get_usage_type(json_get_string(need, "type")), usage);
                 if (!secret)
                         return error_set(err, -ENOKEY,
                                          MSG(LIBVIRT_HAS_NO_SECRET,

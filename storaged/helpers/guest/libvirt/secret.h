@@ -23,3 +23,5 @@ int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyri
 int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err);
 /* -ENOKEY if the domain refers to a secret that libvirt does not have. */
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err);
+/* Returns the secrets that a definition refers to, as a new array of {"uuid"?, "usage"?, "type"?}. */
+json_object *secrets_list_needed(xmlDoc *domain);

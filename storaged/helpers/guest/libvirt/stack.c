@@ -26,9 +26,9 @@
 #include "base/macro.h"
 #include "base/proc.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/agent.h"
 #include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/block-job.h"
-#include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/place.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
@@ -397,15 +397,12 @@ static int op_push(Stack *s)
 
 static int op_freeze(Stack *s)
 {
-        const bool is_frozen = TRY(control_freeze(s->domain, s->err)) == CONTROL_FROZEN;
-
-        *s->ret = TEXTS("frozen", is_frozen ? "1" : NULL);
-        return *s->ret ? 0 : -ENOMEM;
+        return agent_freeze(s->domain, s->ret, s->err);
 }
 
 static int op_thaw(Stack *s)
 {
-        return control_thaw(s->domain, control_read_freezing(s->args), s->err);
+        return agent_thaw(s->domain, agent_read_freezing(s->args), s->err);
 }
 
 /* Adds or removes an internal snapshot by QMP, because libvirt's own would include a running guest's memory. */

@@ -20,7 +20,7 @@
 
 /* The header size of libvirt's saved memory image. The guest's definition follows the header, and ends with a NUL. */
 #define SAVE_HEADER_SIZE 92
-#define SAVE_XML_MAX (1u << 20)
+#define SAVE_XML_MAX (10u << 20)
 
 static const char *get_text(const xmlNode *parent, const char *name)
 {
@@ -66,8 +66,11 @@ static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
                 file = xasprintf("%s/%s/libvirt/storage/%s.xml", root, tops[i], name);
                 doc = read_file(file);
         }
+        /* libvirt starts the guest without an optional CD whose pool is gone, and a CD takes no lease anyway. */
+        const bool is_optional_cd = str_eq(xml_get(source, "startupPolicy"), "optional") &&
+                                    str_eq(xml_get(source->parent, "device"), "cdrom");
         if (!doc)
-                return json_add_string(guest, "unknown-pool", name);
+                return is_optional_cd ? 0 : json_add_string(guest, "unknown-pool", name);
         pool = xml_child(xmlDocGetRootElement(doc), "pool");
         if (!pool)
                 pool = xmlDocGetRootElement(doc);
@@ -106,7 +109,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
                 const char *name;
                 struct stat st;
 
-                if (files.items[i][0] == '.' || !str_ends_with(files.items[i], ".xml"))
+                if (!str_ends_with(files.items[i], ".xml"))
                         continue;
                 path = xasprintf("%s/%s", dir, files.items[i]);
                 if (stat(path, &st) == 0 && st.st_size == 0)

@@ -55,7 +55,7 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
                 return false;
         (void) snprintf(ret_path, DEFINITION_PATH_SIZE, DIRECTORY);
         if (str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
-            glob(pattern, GLOB_NOSORT, NULL, &found) == GLOB_NOSPACE)
+            glob(pattern, GLOB_NOSORT | GLOB_PERIOD, NULL, &found) == GLOB_NOSPACE)
                 return true;
         for (size_t i = 0; i < found.gl_pathc; i++)
                 if (stat(found.gl_pathv[i], &st) < 0 || st.st_size > 0) {
@@ -81,6 +81,7 @@ static int add_row(json_object *rows, const Guest *g)
                                        n->aliases,
                                        n->path,
                                        n->format,
+                                       .serial = n->serial,
                                        .is_drive = n->is_drive,
                                        .is_configured = n->is_configured,
                                        .is_in_snapshot = n->is_in_snapshot,

@@ -341,8 +341,10 @@ static int drop_published(Job *j, const RecordKind *kind, const char *node, stru
 
         VEC_EACH (record, &records) {
                 /* A guest that has failed over has a new owner before that publishes it. */
-                const char *owner = json_get_string(record->data, "owner") ?: json_get_string(record->data, "node");
+                const char *owner = json_get_string(record->data, "owner");
 
+                if (!owner)
+                        owner = json_get_string(record->data, "node");
                 if (r >= 0 && str_eq(owner ?: record->name, node))
                         r = job_record_remove(j, kind, record->name, NULL, err);
         }
