@@ -31,6 +31,8 @@ int backup_name_log(const char *archive, char *ret, size_t size);
 #define GUEST_BACKUP_DAMAGED_FORMAT "invalid" /* the format that a listing then shows */
 #define GUEST_BACKUP_NAME_SIZE 200
 #define GUEST_BACKUP_EXCLUDED_SIZE 48
+/* What a backup without any disk has left out. Such backups form a group, so that they never displace one with data. */
+#define GUEST_BACKUP_NO_DISK "any-disk"
 /* A backup that is dated further into the future than this was made with a wrong clock. */
 #define GUEST_BACKUP_CLOCK_SLACK_S 300
 

@@ -214,26 +214,13 @@ void job_removal_finish(Job *j, const char *volid)
 
 /* --- finishing removals in a background task */
 
-/*
- * Asks the node that holds the volume's lease to remove the snapshot, but only once the guest runs there. An offline
- * merge would block the guest's start.
- */
-static int merge_under_guest(Attempt *a, const char *node)
+/* Sends the removal to a node as a user would, so that a guest that runs there takes part. */
+static int request_removal(Attempt *a, const char *node)
 {
         Removal *m = &a->removal;
-        AUTO_JSON *holders = NULL;
-        bool is_open = false;
         char bwlimit[24];
-        int r = job_node_call(
-                a->job, &(NodeCall) { node, "GET", { "storage", a->storage, "holders" }, { { "volume", m->volume } } },
-                &holders, a->err);
+        int r;
 
-        JSON_EACH (holder, holders)
-                is_open |= str_skip(json_get_string(holder, "what") ?: "", "process ") != NULL;
-        if (r < 0)
-                return r;
-        if (!is_open)
-                return BACKGROUND_E_AGAIN;
         (void) snprintf(bwlimit, sizeof(bwlimit), "%" PRId64, m->bwlimit);
         r = job_node_call(a->job,
                           &(NodeCall) { node,
@@ -247,6 +234,28 @@ static int merge_under_guest(Attempt *a, const char *node)
         if (r == -EBUSY) /* the refused command has deleted the removal's record, so write it again */
                 job_removal_note(a->job, m);
         return r;
+}
+
+/*
+ * Asks the node that holds the volume's lease to remove the snapshot, but only once the guest runs there. An offline
+ * merge would block the guest's start.
+ */
+static int merge_under_guest(Attempt *a, const char *node)
+{
+        Removal *m = &a->removal;
+        AUTO_JSON *holders = NULL;
+        bool is_open = false;
+        int r = job_node_call(
+                a->job, &(NodeCall) { node, "GET", { "storage", a->storage, "holders" }, { { "volume", m->volume } } },
+                &holders, a->err);
+
+        JSON_EACH (holder, holders)
+                is_open |= str_skip(json_get_string(holder, "what") ?: "", "process ") != NULL;
+        if (r < 0)
+                return r;
+        if (!is_open)
+                return BACKGROUND_E_AGAIN;
+        return request_removal(a, node);
 }
 
 static int repeat_live(Attempt *a)
@@ -305,12 +314,28 @@ static int repeat_stopped(Attempt *a)
         return r < 0 || !m->is_live ? r : BACKGROUND_E_AGAIN;
 }
 
+/* Returns whether the snapshot is inside a file that a guest of this node may have open. */
+static bool is_inside_active_file(const Attempt *a)
+{
+        const Core *c = job_get_core(a->job);
+        const StorageConfig *s = config_find(c->config, a->storage);
+        const bool is_inside = a->snapshot && s && storage_has_files(s);
+
+        if (!is_inside || storage_has_chains(s) || a->removal.is_borrowed)
+                return false;
+        return volume_get_place(a->records, c->node) == HELD_HERE;
+}
+
 static int attempt_removal(Job *j, Attempt *a, const char *volid)
 {
         TRY(read_record(a, volid));
         if (!a->removal.is_live)
                 TRY(hold(a, volid));
         TRY(read_volume(a));
+        if (is_inside_active_file(a)) {
+                a->hold = op_lock_free(a->hold);
+                return request_removal(a, job_get_core(j)->node);
+        }
         if (!a->removal.is_live && volume_get_place(a->records, job_get_core(j)->node) != HELD_ELSEWHERE)
                 return repeat_stopped(a);
         a->hold = op_lock_free(a->hold);

@@ -3,8 +3,6 @@
  * Implements the call that finds the backups of guests for their jobs. It reads only the names in the directory, and
  * the manifests that it is asked about, so that it stays cheap on a storage with many backups.
  */
-#include <fcntl.h>
-
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -69,15 +67,6 @@ static int has_sidecar(const Listing *l, const BackupFiles *f, const char *endin
         return r < 0 ? backup_files_fail_read(path, r, l->call->err) : r;
 }
 
-/* Lets all lists show that a file is missing. A storage that is full or read-only can't take the mark. */
-static void mark_damaged(const BackupFiles *f)
-{
-        AUTO(freep) char *path = xasprintf("%s" GUEST_BACKUP_DAMAGED, f->manifest);
-        AUTO(closep)
-        int fd = fs_exists(f->manifest) > 0 ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, BACKUP_FILE_MODE)
-                                            : -EBADF;
-}
-
 static BackupFiles name_files(const Listing *l, const Found *found)
 {
         const int length = (int) (strlen(found->file) - strlen(GUEST_BACKUP_EXTENSION));
@@ -101,8 +90,6 @@ static int add_row(Listing *l, const Found *found, json_object **ret)
         r = is_marked ? -EBADMSG : backup_files_check(l->call, &f, &m);
         if (r < 0 && r != -EBADMSG)
                 return r;
-        if (r < 0 && !is_marked)
-                mark_damaged(&f);
         AUTO_JSON *manifest = json_checked(json_struct_new(manifest_fields, &m));
         *ret = JSON_OBJECT(J_STRING("file", found->file), J_BOOL01("whole", r >= 0),
                            J_BOOL01("protected", is_protected), J_COPY("job", manifest),

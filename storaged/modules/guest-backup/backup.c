@@ -173,7 +173,9 @@ static int choose_name(Job *j, Backup *b, struct storaged_error *err)
         m->node = xstrdup(job_get_core(j)->node);
         m->was_running = b->guest->is_running;
         (void) snprintf(m->uuid, sizeof(m->uuid), "%s", b->guest->uuid);
-        guest_backup_name_format(m->name, m->uuid, m->time, b->exclusion.label, file);
+        const bool has_disks = json_count_rows(json_get(b->description, "disks")) > 0;
+        guest_backup_name_format(m->name, m->uuid, m->time, has_disks ? b->exclusion.label : GUEST_BACKUP_NO_DISK,
+                                 file);
         b->volid = xasprintf("%s:backup/%s", b->spec->storage, file);
         return 0;
 }

@@ -49,7 +49,7 @@ bool exclusion_covers(const Exclusion *x, const char *label)
 {
         AUTO(strlist_deinit) StrList slots = STRLIST_INIT;
 
-        if (str_eq(x->label, label))
+        if (str_eq(x->label, label) || str_eq(label, GUEST_BACKUP_NO_DISK)) /* the guest had no other */
                 return true;
         alloc_check(strlist_split(&slots, label, "-") >= 0);
         VEC_EACH (slot, &slots)

@@ -133,12 +133,10 @@ static void compare_disks(BackupJob *job, json_object *known, const Inventory *g
 
                 if (!disk || !first || str_eq(first, identify(disk)))
                         continue;
-                if (!str_eq(first, disk->volid ?: disk->path)) /* it may have got its serial number later */
-                        add_doubt(job,
-                                  MSG(EXCLUDED_DISK_IS_ANOTHER,
-                                      "it leaves out %.128s, which was '%s' and is now '%s': "
-                                      "give --exclude-disks again, with or without that disk"),
-                                  *name, first, identify(disk));
+                add_doubt(job,
+                          MSG(EXCLUDED_DISK_IS_ANOTHER, "it leaves out %.128s, which was '%s' and is now '%s': "
+                                                        "give --exclude-disks again, with or without that disk"),
+                          *name, first, identify(disk));
         }
 }
 

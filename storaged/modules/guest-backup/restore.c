@@ -116,13 +116,19 @@ static void make_uuid(char ret[static DOMAIN_UUID_SIZE])
                         hex + 20);
 }
 
-static int choose_identity(Restore *x, struct storaged_error *err)
+/* A guest that is restored under its own name keeps its UUID, unless --name is given and a renamed guest has that. */
+static int choose_identity(Job *j, Restore *x, struct storaged_error *err)
 {
-        x->name = x->spec->name ?: x->backup.manifest.name;
-        if (!str_eq(x->name, x->backup.manifest.name))
+        const Manifest *m = &x->backup.manifest;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+
+        x->name = x->spec->name ?: m->name;
+        if (str_eq(x->spec->name, m->name))
+                TRY(job_add_recorded_domains(j, &guests, err));
+        if (!str_eq(x->name, m->name) || inventory_find_named(&guests, m->uuid))
                 make_uuid(x->uuid);
         else
-                memcpy(x->uuid, x->backup.manifest.uuid, sizeof(x->uuid));
+                memcpy(x->uuid, m->uuid, sizeof(x->uuid));
         return check_name(x->name, err);
 }
 
@@ -384,7 +390,7 @@ static int prepare(Job *j, Restore *x, struct storaged_error *err)
 
         TRY(guest_restore_check(job_get_core(j), x->spec, err));
         TRY(job_stored_backup_read(j, x->spec->volid, &x->backup, err));
-        TRY(choose_identity(x, err));
+        TRY(choose_identity(j, x, err));
         TRY(choose_disks(x, err));
         TRY(choose_volumes(j, x, err));
         if (!x->spec->is_disks_only) {

@@ -344,6 +344,20 @@ static void note_writers(Job *j, Checked *g)
                 }
 }
 
+/* Returns a backing file that the definition lists for the disk, and that is no part of its volume; or NULL. */
+static const DiskRef *find_listed_base(const Guest *guest, const DiskRef *disk)
+{
+        GUEST_EACH_DISK_REF (n, guest) {
+                const bool is_layer = n->role == DISK_REF_BACKING && n->path && str_eq(n->slot, disk->slot);
+
+                if (!is_layer || disk_ref_is_on_snapshot_of(n, disk->volid))
+                        continue;
+                if (!file_is_template(volid_get_file_name(n->volid ?: n->path)))
+                        return n;
+        }
+        return NULL;
+}
+
 /*
  * Finds the guests that write to the source of a copy. Refuses while one writes to a snapshot file of the volume, which
  * then has newer data. A node that does not answer is no reason to refuse here, since it must not prevent a backup.
@@ -369,6 +383,12 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
                         if (writes_to_snapshot &&
                             in_use_judge(guest, g->volid, IN_USE_CHANGE, NULL, err) == IN_USE_REFUSE)
                                 return -EBUSY;
+                        if (n->has_fixed_chain && disk_ref_has_id(n, g->volid) && find_listed_base(guest, n))
+                                return error_set(err, -EINVAL,
+                                                 MSG(COPY_WOULD_LACK_BASE,
+                                                     "a guest's definition gives volume '%s' a backing file, whose "
+                                                     "data a copy would lack: use `pvesm guest backup`"),
+                                                 g->volid);
                 }
         return job_check_stop(j, err);
 }

@@ -160,6 +160,13 @@ static int run_resize(Job *j, Request *r, json_object **ret, struct storaged_err
         if (!disk)
                 return err->code;
         TRY(edit_check_volume(r->core, disk, r->user, err));
+        const bool hides_image = str_eq(disk->format, "qcow2") && !str_ends_with(disk->volid, ".qcow2");
+        if (hides_image)
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(IMAGE_INSIDE_RAW_VOLUME,
+                                     "disk %s is a qcow2 image inside the raw volume '%s': enlarge it "
+                                     "with `virsh blockresize` while the guest runs"),
+                                 disk->slot, disk->volid);
         request.volid = disk->volid;
         TRY(job_disk_resize(j, &request, err));
         job_log(j, "enlarged disk %s of guest %s", disk->slot, edit.guest->id);

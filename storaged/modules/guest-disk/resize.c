@@ -13,7 +13,7 @@ static int needs_guest(Job *j, const char *volid, struct storaged_error *err)
 
         if (!call)
                 return err->code;
-        snapshot_ask_if_live(job_get_core(j), volid, true, job_call_on_reply, call);
+        snapshot_ask_if_live(job_get_core(j), volid, VOLUME_RESIZE, job_call_on_reply, call);
         TRY(job_call_wait(call, job_stop_at_end, NULL, &answer, err));
         return json_object_get_boolean(answer);
 }

@@ -19,7 +19,7 @@
 #define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the helper programs' own timeouts */
 #define IDLE_USEC (3 * USEC_PER_SEC)
 /* Windows prepares a freeze without a time limit, and hooks in a guest may dump a database. */
-#define FREEZE_TIMEOUT_USEC (3600 * USEC_PER_SEC)
+#define FREEZE_TIMEOUT_USEC (900 * USEC_PER_SEC)
 
 struct GuestAgents {
         Helper of[AGENT_MAX];
@@ -102,7 +102,8 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         call.step = step ?: "looking for guests";
         call.subject = subject;
         call.args = all;
-        call.is_stoppable = only_reads(agent, call.op);
+        /* After a freeze that was given up, its caller repeats the thaw until the agent answers. */
+        call.is_stoppable = only_reads(agent, call.op) || str_eq(call.op, "agent-freeze");
         return job_helper_call(j, &guest_module_state(c)->agents->of[agent], &call, ret, err);
 }
 

@@ -24,6 +24,7 @@ typedef struct Session {
         PullBackup *backup;
         const Guest *guest;
         json_object *options; /* of the cluster */
+        bool may_be_frozen;   /* this session has asked for a freeze that is not known to have ended */
         json_object *answer;  /* the helper's answer to the call "begin" */
         bool is_over;         /* the copying has ended */
         bool is_ended;        /* libvirt's backup has ended, or is left to the background task */
@@ -93,7 +94,7 @@ static int end_or_defer(Job *j, void *session, struct storaged_error *err)
         Session *s = session;
 
         job_undo(j);
-        if (end_backup(j, s->guest->uuid, s->options, !s->answer, err) < 0)
+        if (end_backup(j, s->guest->uuid, s->options, s->may_be_frozen, err) < 0)
                 (void) background_task_add(job_get_core(j), &pull_backup_background_task, s->guest->uuid,
                                            strdup(s->guest->uuid));
         s->is_ended = true;
@@ -184,11 +185,13 @@ static int begin_backup(Job *j, Session *s, struct storaged_error *err)
 
         TRY(record_begin(j, s->guest, err));
         TRY(job_guest_agent(j, s->guest, NULL, "export-arm", make_disk_args(s), NULL, err));
+        s->may_be_frozen = true;
         TRY(job_guest_agent(j, s->guest, NULL, "agent-freeze", json_empty_object(), &freeze, err));
-        s->backup->was_frozen = json_get(freeze, "frozen");
+        s->may_be_frozen = s->backup->was_frozen = json_get(freeze, "frozen");
         (void) snprintf(s->backup->freeze_failure, sizeof(s->backup->freeze_failure), "%s",
                         json_get_string(freeze, "reason") ?: "");
         TRY(job_guest_agent(j, s->guest, NULL, "export-begin", make_disk_args(s), &s->answer, err));
+        s->may_be_frozen = false;
         if (json_get(freeze, "off"))
                 job_log(j, "the guest's freeze is turned off, so the disks are as after a power cut");
         else if (!s->backup->was_frozen)

@@ -17,8 +17,11 @@ static bool is_disk(const DiskRef *n)
                (!n->section && (n->role == DISK_REF_UNUSED || n->role == DISK_REF_CLOUDINIT));
 }
 
-/* Lists the guest's disks that are not on `storage` yet. With `is_logged`, warns of the drives that will not move. */
-static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logged, StrList *ret,
+/*
+ * Lists the guest's disks that are not on the target in the wanted format yet.
+ * With `is_logged`, warns of the drives that will not move.
+ */
+static int list_disks(Job *j, const Guest *g, const MoveSpec *spec, bool is_logged, StrList *ret,
                       struct storaged_error *err)
 {
         GUEST_EACH_DISK_REF (n, g) {
@@ -27,7 +30,8 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                 const bool has_id = n->volid && (!path_is_local(n->path) ||
                                                  volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0);
                 const char *name = has_id ? n->volid : n->path;
-                const bool is_on_target = has_id && volid_is_on(name, storage);
+                const bool changes_format = spec->format && n->format && !str_eq(n->format, spec->format);
+                const bool is_on_target = has_id && volid_is_on(name, spec->storage) && !changes_format;
 
                 if (!name || is_on_target || strlist_has(ret, name))
                         continue;
@@ -203,7 +207,7 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, StorageScans
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
 
-        TRY(list_disks(j, g, spec->storage, false, &disks, err));
+        TRY(list_disks(j, g, spec, false, &disks, err));
         VEC_EACH (disk, &disks) {
                 MoveSpec scanned = *spec;
 
@@ -252,7 +256,7 @@ static int move_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
         AUTO_JSON *moved = NULL;
         MoveSpec one = *spec;
 
-        TRY(list_disks(j, g, spec->storage, true, &disks, err));
+        TRY(list_disks(j, g, spec, true, &disks, err));
         TRY(move_nvram(j, g, spec->storage, err));
         if (disks.n == 0) {
                 job_log(j, "guest %s has no disk outside storage '%s'", g->id, spec->storage);

@@ -107,7 +107,7 @@ void volume_handle_live(Request *r)
          * its guests itself.
          */
         if (volid && !params_get_bool(&r->params, "reclaim", false))
-                snapshot_ask_if_live(r->core, volid, r->route->op == VOLUME_RESIZE, on_known_if_live, r);
+                snapshot_ask_if_live(r->core, volid, r->route->op, on_known_if_live, r);
         else
                 volume_handle_without_guest(r);
 }

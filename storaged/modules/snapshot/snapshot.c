@@ -530,15 +530,29 @@ static int run_if_live(Job *j, void *volid, json_object **ret, struct storaged_e
         return 0;
 }
 
-void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata)
+/* A qcow2 file has its snapshots inside, where only the QEMU that has it open can remove them. */
+static int run_if_removal_is_live(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(command_deinit) Command c = { .request.volid = volid };
+
+        TRY(find_guest(j, &c, err));
+        const DiskRef *n = c.found && c.found->owner == GUEST_LIBVIRT ? guest_find_drive(c.found, volid) : NULL;
+        *ret = json_checked(json_object_new_boolean(n && in_place_is_possible(job_get_core(j), c.found, n)));
+        return 0;
+}
+
+void snapshot_ask_if_live(Core *c, const char *volid, enum volume_op op, reply_fn fn, void *userdata)
 {
         char file[DEFINITION_PATH_SIZE];
+        JobSpec spec = { "find-guest", volid, .free_data = free };
 
-        if (change_can_be_live(c, volid) || (is_resize && definitions_find(c, file)))
-                job_begin(c,
-                          &(JobSpec) { "find-guest", volid, .run = run_if_live, .data = xstrdup(volid),
-                                       .free_data = free },
-                          fn, userdata);
+        if (change_can_be_live(c, volid) || (op == VOLUME_RESIZE && definitions_find(c, file)))
+                spec.run = run_if_live;
+        else if (op == VOLUME_DELETE_SNAPSHOT && str_ends_with(volid, ".qcow2") && definitions_find(c, file))
+                spec.run = run_if_removal_is_live;
+        spec.data = spec.run ? xstrdup(volid) : NULL;
+        if (spec.run)
+                job_begin(c, &spec, fn, userdata);
         else
                 fn(userdata, &(Reply) { 0 }, NULL);
 }

@@ -3,6 +3,7 @@
 /* Snapshots of running guests, and of all disks of a guest (docs/snapshots.md). */
 #include "core/job/background-task.h"
 #include "core/volume/settle.h"
+#include "core/volume/volume.h"
 
 enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHOT_LIST, SNAPSHOT_RESIZE };
 
@@ -23,7 +24,7 @@ typedef struct SnapshotRequest {
  */
 int job_snapshot_run(Job *j, const SnapshotRequest *request, json_object **ret, struct storaged_error *err);
 /* Replies with true if a guest of this node runs on the volume, so that job_snapshot_run() must make the change. */
-void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata);
+void snapshot_ask_if_live(Core *c, const char *volid, enum volume_op op, reply_fn fn, void *userdata);
 /* Finds the node that has the guest, and returns {"node"}. */
 int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err);
 /*

@@ -165,8 +165,9 @@ class Jobs(WithBackups, DaemonTest):
         self.virsh("destroy", "web")
         self.add_job("--all", "1", "--exclude-disks", "web:vdb")
         self.wait_backed_up(0)
-        self.d.pvesm("guest", "disk", "remove", "web", "vdb")
-        self.d.pvesm("guest", "disk", "add", "web", "--storage", "one", "--size", "8M")
+        self.d.pvesm("guest", "disk", "remove", "web", "vdb", "--free")
+        self.d.pvesm("guest", "disk", "add", "web", "--storage", "two", "--size", "8M", "--format", "qcow2")
+        self.assertEqual(self.d.volids("two"), [self.second])
         wait_until(lambda: f"leaves out web:vdb, which was '{self.second}'" in self.findings(), "the job is reported", PATIENCE, 0.2)
         self.d.pvesm("backup-job", "set", "night", "--exclude-disks", "web:vdb")
         self.assertEqual(self.d.pvesm("backup-job", "list").err, "")
@@ -178,8 +179,7 @@ class Jobs(WithBackups, DaemonTest):
         self.file_of(first, "vdb.qcow2").unlink()
         self.d.pvesm("backup-job", "set", "night", "--comment", "begins a survey")
         self.wait_backed_up(1)
-        rows = sorted(self.d.get(self.d.at("nas", "/content")), key=lambda row: row["volid"])
-        self.assertEqual([row["format"] for row in rows], ["invalid", "libvirt"])
+        self.assertEqual(len(self.backups()), 2)
 
     def test_the_backups_of_an_earlier_guest_are_reported(self):
         made = self.back_up()

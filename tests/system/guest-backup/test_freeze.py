@@ -27,12 +27,14 @@ class Agent:
         self.listener = socket.create_server(path, family=socket.AF_UNIX)
         self.commands = []  # the freezes and thaws that it has carried out
         self.hangs_in = self.refuses = None
+        self.is_hanging = False
         self.may_continue = threading.Event()
         threading.Thread(target=self.serve, daemon=True).start()
 
     def answer(self, request):
         command = request["execute"]
         if command == self.hangs_in:
+            self.is_hanging = True
             self.may_continue.wait()
         if command == self.refuses:
             return {"error": {"class": "CommandNotFound", "desc": "disabled"}}
@@ -149,6 +151,22 @@ class Freezes(WithBackups, DaemonTest):
         for _ in range(2):
             self.assertFalse(self.was_frozen())
         self.assertEqual(self.agent.commands, ["freeze", "thaw"])
+
+    def test_a_backup_that_waits_for_the_freeze_can_be_stopped(self):
+        self.virsh("guest-agent-timeout", "web", "--timeout", "-2")
+        self.agent.hangs_in = "guest-fsfreeze-freeze"
+        upid = self.begin_backup()
+        wait_until(lambda: self.agent.is_hanging, "the agent hangs", PATIENCE, 0.1)
+        self.d.request("DELETE", self.d.task(upid))
+        wait_until(lambda: self.d.get(self.d.task(upid) + "/status")["status"] != "running", "the task ends", PATIENCE, 0.2)
+        self.agent.may_continue.set()
+        wait_until(lambda: self.agent.commands[:2] == ["freeze", "thaw"], "the guest is thawed", PATIENCE, 0.1)
+
+    def test_a_backup_that_fails_before_its_freeze_does_not_thaw(self):
+        self.virsh("domfsfreeze", "web")
+        self.d.pvesm("option", "set", "--backup-scratch", self.tmp + "/missing")
+        self.assertNotEqual(self.d.pvesm("guest", "backup", "web", "--storage", "nas", check=False).rc, 0)
+        self.assertEqual(self.agent.commands, ["freeze"])
 
     def test_the_freeze_has_a_switch(self):
         self.d.pvesm("guest", "set", "web", "--freeze", "0")

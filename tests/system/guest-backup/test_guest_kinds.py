@@ -144,6 +144,7 @@ class Kinds(WithGuests):
     def test_a_volume_whose_base_is_only_in_the_definition(self):
         base = fill(image(self.tmp + "/base.raw"), 5)
         self.go_through(disk(image(self.volume_path()), more=listed(base)), "only the running guest knows")
+        self.assertIn("whose data a copy would lack", self.d.pvesm("copy", self.d.volids("one")[0], "two", check=False).err)
 
     def test_a_file_whose_header_names_another_base(self):
         right, wrong = fill(image(self.tmp + "/right.raw"), 5), fill(image(self.tmp + "/wrong.raw"), 6)
@@ -186,6 +187,17 @@ class Restores(WithGuests):
         self.assertEqual(self.virsh("domuuid", "web"), uuid)
         self.assertEqual(self.virsh("list", "--all", "--autostart", "--name"), "web")
         self.guest("snapshot", "add", "web", "s1")
+        self.virsh("domrename", "web", "broken")
+        self.guest("restore", backup, "--storage", "two", "--name", "web")
+        self.assertNotEqual(self.virsh("domuuid", "web"), uuid)
+
+    def test_a_backup_without_disks_displaces_none_with_data(self):
+        self.define("web", disk(self.volume()))
+        backup = self.back_up("web")
+        self.guest("disk", "remove", "web", "vda", "--free")
+        self.back_up("web")
+        self.d.pvesm("prune-backups", "nas", "--keep-last", "1")
+        self.guest("verify", backup)
 
     def test_what_the_node_lacks_is_named_before_the_copy(self):
         Path(self.tmp, "kernel").touch()
@@ -242,6 +254,8 @@ class Restores(WithGuests):
             self.assertEqual(json.loads(Path(stem + "json").read_text())["version"], 2)
             self.guest("restore", backup, "--storage", "two", "--name", "copy-" + fmt)
             self.assert_has_data("copy-" + fmt)
+            if fmt == "qcow2":
+                self.refused("inside the raw volume", "disk", "resize", "copy-qcow2", "vda", "+8M")
             self.virsh("start", "--paused", fmt)
             self.refused("would be plain text", "backup", fmt, "--storage", "nas")
 
@@ -318,6 +332,7 @@ class Disks(WithGuests):
         self.virsh("start", "web")
         self.guest("disk", "add", "web", "--volume", copy)
         self.assertIsNotNone(self.disks("web")[1].find("readonly"))
+        self.assertNotIn("vdb", self.d.pvesm("extractconfig", self.back_up("web")).out + self.said)
         self.virsh("destroy", "web")
         self.assertEqual(len(self.disks("web")), 1)
         self.guest("disk", "add", "web", "--volume", copy, "--force")
@@ -340,7 +355,7 @@ class Disks(WithGuests):
 
     def test_a_new_disk_keeps_snapshots_possible_and_a_volume_changes_its_format_in_place(self):
         self.define("web", disk(self.volume("raw")))
-        self.d.pvesm("move", self.d.volids("one")[0], "one", "--format", "qcow2", "--delete", "1")
+        self.guest("move", "web", "one", "--format", "qcow2", "--delete", "1")
         self.guest("disk", "add", "web", "--storage", "one", "--size", "8M")
         self.guest("snapshot", "add", "web", "s1")
         self.assert_has_data("web")
@@ -351,6 +366,25 @@ class Disks(WithGuests):
         self.refused("has no hot plug: stop guest web first", "disk", "remove", "web", "sda")
         self.assertIn("is on virtio, for which the guest needs a driver", self.guest("disk", "add", "web", "--storage", "one", "--size", "8M").text)
         self.refused("has no free PCI port: stop it", "disk", "add", "web", "--storage", "one", "--size", "8M")
+
+    def test_a_guest_does_not_start_on_a_template(self):
+        self.volume()
+        self.d.pvesm("template", self.d.volids("one")[0])
+        self.define("web", disk(self.d.path(self.d.volids("one")[0])))
+        self.assertIn("is a template, which can't be written", self.libvirtd.virsh("start", "web", check=False).err)
+
+    def test_the_removal_of_a_snapshot_is_finished_under_the_running_guest(self):
+        self.define("web", disk(self.volume()) + disk(self.volume(), "dev='vdb'"))
+        self.virsh("start", "web")
+        self.guest("snapshot", "add", "web", "s1")
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "guest.libvirt.done.stack-inside=kill@1"})
+        self.guest("snapshot", "remove", "web", "s1", check=False)
+        self.d.wait_dead(PATIENCE)
+        self.start_daemon(env={})
+        wait_until(lambda: "s1" not in self.guest("snapshot", "list", "web").text, "the snapshot is gone", PATIENCE, 0.3)
+        wait_until(lambda: not self.d.get("/cluster/work"), "no work is left", PATIENCE, 0.3)
+        self.assertEqual(self.virsh("domstate", "web"), "running")
 
     def test_a_job_finds_a_guest_whose_name_begins_with_a_dot(self):
         self.define(".old", disk(self.volume()))

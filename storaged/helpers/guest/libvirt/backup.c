@@ -97,7 +97,7 @@ static int pack_definition(virDomain *domain, xmlDoc *current, char **ret, struc
         TRY(domain_parse(migratable, &doc, err));
         if (!has_disks_of(doc, current) || !has_disks_of(current, doc)) {
                 xmlFreeDoc(TAKE(doc));
-                TRY(domain_read_xml(domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, err));
+                TRY(export_read_xml(domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, err));
         }
         DISK_EACH (disk, doc)
                 if (export_takes_disk(disk)) /* its copy has the data of all layers */
@@ -143,7 +143,7 @@ int backup_describe(virDomain *domain, const char *root, json_object *args, json
         AUTO(freep) char *definition = NULL;
         int autostart = 0;
 
-        TRY(domain_read_xml(domain, 0, &doc, err));
+        TRY(export_read_xml(domain, 0, &doc, err));
         TRY(firmware_save(root, xmlDocGetRootElement(doc), json_get(answer, "files"), err));
         DISK_EACH (disk, doc) {
                 if (!export_takes_disk(disk))

@@ -46,6 +46,21 @@ bool export_takes_disk(const xmlNode *disk)
                                                                               !xml_child(disk, "shareable")));
 }
 
+int export_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
+        xmlNode *next;
+
+        TRY(domain_read_xml(domain, flags, ret, err));
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
+        for (xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(*ret), "devices"), "disk"); disk; disk = next) {
+                next = xml_next(disk->next, "disk");
+                if (xml_child(disk, "readonly") && !disk_xml_find(stored, xml_get(xml_child(disk, "target"), "dev")))
+                        xml_remove(disk);
+        }
+        return 0;
+}
+
 bool export_is_encrypted(const xmlNode *disk)
 {
         LAYER_EACH (layer, (xmlNode *) disk)
@@ -147,7 +162,7 @@ static int create_files(const Export *x)
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *text = NULL;
 
-        TRY(domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err));
+        TRY(export_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err));
         DISK_EACH (disk, doc)
                 if (export_takes_disk(disk))
                         TRY(add_disk(x, disk));

@@ -14,6 +14,8 @@
 
 /* Returns whether the disk has data of the guest, unlike a CD, for example. */
 bool export_takes_disk(const xmlNode *disk);
+/* Like domain_read_xml(), without the read-only disks that the guest has only until it stops. */
+int export_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
 bool export_is_encrypted(const xmlNode *disk);
 /* Fails with -EOPNOTSUPP if the disk can't be copied, or not while the guest runs. */
 int export_check_disk(virDomain *domain, const xmlNode *disk, struct storaged_error *err);

@@ -242,6 +242,16 @@ static int check_thin_disk(Job *j, const DiskRef *disk, struct storaged_error *e
                          disk->volid);
 }
 
+static bool writes_to_template(Job *j, const DiskRef *disk)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+
+        if (!disk->volid || !disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk))
+                return false;
+        return volume_info(job_get_core(j), disk->volid, &info, &ignored) >= 0 && json_get_bool(info, "isBase", false);
+}
+
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err)
 {
         if (d->has_links)
@@ -254,6 +264,11 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                                  d->unknown_pool);
         GUEST_EACH_DISK_REF (disk, &d->guest) {
                 TRY(check_thin_disk(j, disk, err));
+                if (writes_to_template(j, disk))
+                        return error_set(err, -EPERM,
+                                         "disk '%s' is a template, which can't be written: give the guest a clone of "
+                                         "it, or make the disk read-only",
+                                         disk->volid);
                 if (TRY(job_guest_writes_to_export(j, disk, err)) > 0)
                         return error_set(
                                 err, -EINVAL,
