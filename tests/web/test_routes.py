@@ -33,6 +33,7 @@ WITHOUT_A_PAGE = {
         "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],
     "the copy is there for clients of Proxmox VE; pages move and clone": [f"POST {STORAGE}/content/{{}}"],
     "its answer is for virsh, as storaged does not create guests": ["POST /nodes/{}/guests/disk-xml"],
+    "it is needed once, for a guest whose agent does harm, with docs/backup.md at hand": ["PUT /nodes/{}/qemu/{}/options"],
     "pages set the bandwidth limit when they start a task": ["PUT /nodes/{}/tasks/{}"],
 }
 

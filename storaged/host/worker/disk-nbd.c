@@ -4,8 +4,8 @@
  * its socket, which libnbd creates in a private directory.
  *
  * A libnbd call occupies its connection until it returns, so several connections are opened. One qemu-nbd serves them
- * all, so one flush covers them all. qemu-nbd exits when the last connection closes, even if that is because this
- * process was killed.
+ * all, so one flush covers them all. qemu-nbd exits when the last connection closes. It also gets a signal when
+ * this process dies, which may be before the first connection, or while another process has one.
  */
 #include "base/try.h"
 #include "host/worker/disk.h"
@@ -395,14 +395,17 @@ static void open_clusters(Disk *d, const char *file, const char *format, bool is
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
-        const char *argv[15] = { "env",
+        const char *argv[18] = { "setpriv",
+                                 "--pdeathsig",
+                                 "TERM",
+                                 "env",
                                  d->name[0] == '/' ? KEEP_BUFFERS : FREE_BUFFERS,
                                  "qemu-nbd",
                                  "--shared=9",
                                  "--allocation-depth",
                                  is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
-        size_t n = 6;
+        size_t n = 9;
 
         _Static_assert(2 * DISK_CONNECTIONS + 1 <= 9, "two workers may be connected, and one may map the image");
         TRY(libnbd_load(err));

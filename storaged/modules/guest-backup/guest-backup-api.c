@@ -136,7 +136,7 @@ static const ParamSpec restore_params[] = {
                "The format of the disks; default: the storage's, or qcow2 as before.", .values = formats),
         OPTION(RestoreSpec, vmid, "vmid", PARAM_VMID, "The number in the names of the disks; default: a free one."),
         OPTION(RestoreSpec, is_disks_only, "disks-only", PARAM_BOOLEAN, "Only create the disks, and define no guest."),
-        OPTION(RestoreSpec, disks, "disks", PARAM_STRING, "With disks-only: only these disks, such as vda.",
+        OPTION(RestoreSpec, disks, "include-disks", PARAM_STRING, "With disks-only: only these disks, such as vda.",
                .flags = PARAM_LIST),
         OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
         { 0 },

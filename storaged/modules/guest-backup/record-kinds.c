@@ -56,4 +56,15 @@ const RecordKind guest_restore_record_kind = {
         SETTLED(ON_RETURN, "The node frees the volumes, unless the guest was defined."),
 };
 
-const RecordKind *const guest_backup_record_kinds[] = { &guest_backup_record_kind, &guest_restore_record_kind, NULL };
+static const RecordKind excluded_disks_record_kind = {
+        .path = OURS "excluded-disks.json",
+        ABOUT("0.7.0", "Which disk each exclusion of a backup job has meant at first. Written under the lock "
+                       "`storaged-excluded-disks`."),
+        .decision = "0235",
+        .writer = WRITER_LOCK_HOLDER,
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+};
+
+const RecordKind *const guest_backup_record_kinds[] = { &excluded_disks_record_kind, &guest_backup_record_kind,
+                                                        &guest_restore_record_kind, NULL };

@@ -84,8 +84,8 @@ int guest_restore_check(Core *c, const RestoreSpec *spec, struct storaged_error 
         if (spec->name)
                 TRY(check_name(spec->name, err));
         if (spec->disks && !spec->is_disks_only)
-                return error_set_param(err, -EINVAL, "disks",
-                                       MSG(DISKS_NEED_DISKS_ONLY, "--disks works only with --disks-only"));
+                return error_set_param(err, -EINVAL, "include-disks",
+                                       MSG(DISKS_NEED_DISKS_ONLY, "--include-disks works only with --disks-only"));
         s = core_find_usable(c, spec->storage, err);
         if (!s)
                 return err->code;
@@ -241,7 +241,7 @@ static int choose_disks(Restore *x, struct storaged_error *err)
         m->disks.n = found.n;
         VEC_EACH (slot, &wanted)
                 if (!strlist_has(&found, *slot))
-                        return error_set_param(err, -ENOENT, "disks",
+                        return error_set_param(err, -ENOENT, "include-disks",
                                                MSG(BACKUP_LACKS_DISK, "the backup lacks the disk %s"), *slot);
         return 0;
 }

@@ -68,9 +68,24 @@ const RecordKind rename_record_kind = {
         .required = KEYS("volid"),
 };
 
+static const RecordKind disk_identities_record_kind = {
+        .path = OURS "disk-identities.json",
+        ABOUT("0.7.0", "The serial numbers of the last 4000 volumes, and which are copies of a guest's disk. Written "
+                       "under the lock `storaged-disk-identities`."),
+        .decision = "0235",
+        .writer = WRITER_LOCK_HOLDER,
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+};
+
 const RecordKind *const guest_domain_record_kinds[] = {
-        &saved_guest_record_kind,  &stored_definition_record_kind,
-        &guest_run_record_kind,    &volatile_guest_run_record_kind,
-        &disk_removal_record_kind, &superseded_record_kind,
-        &rename_record_kind,       NULL,
+        &disk_identities_record_kind,
+        &saved_guest_record_kind,
+        &stored_definition_record_kind,
+        &guest_run_record_kind,
+        &volatile_guest_run_record_kind,
+        &disk_removal_record_kind,
+        &superseded_record_kind,
+        &rename_record_kind,
+        NULL,
 };

@@ -400,7 +400,7 @@ static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error 
                          d->to);
 }
 
-/* Deletes the old volumes. Templates are deleted last, after their clones. */
+/* Deletes the old volumes of the disks that have moved. Templates are deleted last, after their clones. */
 static void delete_sources(Job *j, const Batch *b)
 {
         size_t n = b->disks.n;
@@ -409,8 +409,7 @@ static void delete_sources(Job *j, const Batch *b)
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 MoveDisk *d = b->disks.items[i % n];
 
-                assert(d->live == SIDE_TO);
-                if (d->source.name.is_template != (i >= n))
+                if (d->live != SIDE_TO || d->source.name.is_template != (i >= n))
                         continue;
                 d->is_deleted = check_copy_is_known(j, d, &why) >= 0 && job_move_delete_old(j, d->from, &why) >= 0;
                 if (!d->is_deleted)
@@ -447,9 +446,11 @@ int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_e
         move_show_steps(j);
         TRY(move_file_complete(j, &spec, &sources, err));
         TRY(plan_all(j, &b, err));
-        TRY(move_all(j, &b, err));
-        if (spec.delete_source)
+        const int r = move_all(j, &b, err);
+        /* After a failure, too, because a repeated move of the guest no longer sees the disks that have moved. */
+        if (spec.delete_source && (r >= 0 || (spec.guest && r != -ECANCELED)))
                 delete_sources(j, &b);
+        TRY(r);
         VEC_EACH (disk, &b.disks)
                 json_array_append(rows, report_disk(j, &spec, *disk));
         if (ret)

@@ -3,12 +3,15 @@
 """Guests as people have them. Each kind goes through the commands that read or rewrite a definition, and must still start with its data."""
 import json
 import os
+import re
 import shutil
+import signal
+import socket
 import unittest
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
-from tests.lib.base.harness import IS_ASAN, DaemonTest, main, run, wait_until
+from tests.lib.base.harness import IS_ASAN, DaemonTest, children_of, is_stopped, main, run, start_time, wait_until
 from tests.lib.guests.libvirtd import PATIENCE, Libvirtd, has_libvirt
 
 DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>{name}</name><memory unit='MiB'>32</memory>
@@ -307,7 +310,7 @@ class Restores(WithGuests):
 class Disks(WithGuests):
     def copy_of(self, name, slot):
         before = set(self.d.volids("two"))
-        self.guest("restore", self.back_up(name), "--storage", "two", "--disks-only", "--disks", slot)
+        self.guest("restore", self.back_up(name), "--storage", "two", "--disks-only", "--include-disks", slot)
         [volid] = set(self.d.volids("two")) - before
         return volid
 
@@ -385,6 +388,42 @@ class Disks(WithGuests):
         wait_until(lambda: "s1" not in self.guest("snapshot", "list", "web").text, "the snapshot is gone", PATIENCE, 0.3)
         wait_until(lambda: not self.d.get("/cluster/work"), "no work is left", PATIENCE, 0.3)
         self.assertEqual(self.virsh("domstate", "web"), "running")
+
+    def test_a_move_that_fails_at_its_second_disk_deletes_the_first_old_volume(self):
+        self.define("web", disk(self.volume("raw")) + disk(self.volume("raw"), "dev='vdb'"))
+        second = self.d.volids("one")[1]
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.copied=error:5@2"})
+        self.assertNotEqual(self.guest("move", "web", "two", "--format", "qcow2", "--delete", "1", check=False).rc, 0)
+        self.assertEqual(self.d.volids("one"), [second])
+        self.assert_has_data("web")
+
+    def test_qemu_nbd_ends_with_storaged_although_it_has_another_client(self):
+        def find_server():
+            return [pid for worker, _ in children_of(self.d.pid) for pid, command in children_of(worker) if "qemu-nbd" in command]
+        self.define("web", disk(fill(image(self.tmp + "/web.qcow2"), 5)))
+        self.d.post("/nodes/localhost/qemu/web/backup", storage="nas", bwlimit=1)
+        pid = wait_until(find_server, "qemu-nbd runs", PATIENCE, 0.1)[0]
+        path = wait_until(lambda: re.search(rf"(/\S+) .*pid={pid},", run("ss", "-xlp").out), "it listens", PATIENCE, 0.1)[1]
+        with socket.socket(socket.AF_UNIX) as client:
+            client.connect(path)
+            client.recv(18)
+            self.d.kill()
+            wait_until(lambda: not start_time(pid), "qemu-nbd ends", 8, 0.1)  # it drops a silent client after ten seconds
+        self.start_daemon()
+
+    def test_a_snapshot_that_meets_a_backup_gets_a_plain_refusal(self):
+        self.define("web", disk(self.volume()))
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "guest.libvirt.before.stack-inside=stop@1"})
+        self.virsh("start", "web")
+        upid = self.d.post("/nodes/localhost/qemu/web/snapshot", snapname="s1")
+        wait_until(lambda: is_stopped(self.d.pid), "the snapshot is about to be taken", PATIENCE)
+        Path(self.tmp, "backup.xml").write_text(f"<domainbackup mode='pull'><server transport='unix' socket='{self.tmp}/nbd'/></domainbackup>")
+        self.virsh("backup-begin", "web", self.tmp + "/backup.xml")
+        os.kill(self.d.pid, signal.SIGCONT)
+        status = wait_until(lambda: self.d.get(self.d.task(upid) + "/status").get("exitstatus"), "the task ends", PATIENCE)
+        self.assertIn("is being backed up or moved", status)
 
     def test_a_job_finds_a_guest_whose_name_begins_with_a_dot(self):
         self.define(".old", disk(self.volume()))

@@ -72,9 +72,7 @@ OMITTED_RECORDS = {
         "vg-writers/* reservation-key keyed-groups idle-watchdog guest-exports/* lun-test/* read-only-luns/*"),
     "it is bookkeeping, and a refusal that rests on it is in the logs": paths(
         "storaged/changes/* storaged/host-ids storaged/double-use/*.json storaged/superseded/*.json storaged/old-files/*.json "
-        "storaged/freed-names.json",
-        "storaged/excluded-disks.json",
-        "storaged/disk-identities.json",
+        "storaged/freed-names.json storaged/excluded-disks.json storaged/disk-identities.json",
         "old-files/*.json saved/*.json", "stored-definitions/*.json autostart.json outage-pauses/*.json disk-removals/*.json"),
 }
 # These hold only a message and the name of a step, which `doctor` and `work list` quote.

@@ -79,7 +79,7 @@ static void a_manifest_is_checked(void **state)
 {
         (void) state;
         assert_int_equal(read_manifest(1, DISK("vda") "," DISK("sdb"), XML), 0);
-        assert_int_equal(read_manifest(2, DISK("vda"), XML), -EOPNOTSUPP);
+        assert_int_equal(read_manifest(3, DISK("vda"), XML), -EOPNOTSUPP);
         assert_int_equal(read_manifest(1, DISK("../x"), XML), -EBADMSG);
         assert_int_equal(read_manifest(1, DISK("vda") "," DISK("vda"), XML), -EBADMSG);
         assert_int_equal(read_manifest(1, DISK("vda"), ""), -EBADMSG);

@@ -196,7 +196,8 @@ int domain_run_qmp(virDomain *domain, const char *command, json_object *args, js
                 return domain_fail(ACTION_MSG(TO_USE_MONITOR, "use its monitor"), err);
         if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
             json_object_get_string_len(json_get(answer, "return")) > 0)
-                return error_set(err, -EIO, MSG(QEMU_REFUSED, "QEMU refused '%s': %s"), command, text);
+                return error_set(err, -EIO, MSG(QEMU_REFUSED, "QEMU refused '%s': %s"), command,
+                                 json_get_string(json_get(answer, "error"), "desc") ?: text);
         if (ret)
                 *ret = json_object_get(json_get(answer, "return"));
         return 0;

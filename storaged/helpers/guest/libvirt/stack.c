@@ -411,12 +411,21 @@ static int op_inside(Stack *s)
         char node[NODE_SIZE];
 
         TRY(read_disk(s));
-        return domain_run_qmp(
+        const int r = domain_run_qmp(
                 s->domain,
                 json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
                                             : "blockdev-snapshot-internal-sync",
                 TEXTS("device", disk_xml_name_node(s->top, "format", node), "name", json_get_string(s->args, "name")),
                 NULL, s->err);
+        if (r >= 0)
+                return 0;
+        /* A backup or a move that has begun since the check has put its own node above the disk's. */
+        AUTO(freep) char *backup = virDomainBackupGetXMLDesc(s->domain, 0);
+        if (!backup && !xml_child(s->top, "mirror"))
+                return r;
+        return error_set(s->err, -EBUSY,
+                         MSG(DISK_IS_BEING_COPIED, "its disk %s is being backed up or moved: try again afterwards"),
+                         s->disk);
 }
 
 static int op_resize(Stack *s)
