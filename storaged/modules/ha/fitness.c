@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "core/job/record.h"
+#include "modules/ha-state/definition.h"
 #include "modules/ha/agent.h"
 #include "modules/ha/module-state.h"
 
@@ -109,6 +110,13 @@ void job_ha_fitness_check(Job *j, LocalResource *r)
         r->fitness.due_usec = now_usec() + FIT_USEC;
         if (!id || !name)
                 return;
+        AUTO(ha_definition_deinit) HaDefinition link = { 0 };
+        if (local_resource_is_domain(r))
+                (void) job_ha_definition_identify(j, id, &link, &why); /* the check fails for the same reason */
+        r = local_resource_find(job_get_core(j), id);
+        if (!r)
+                return;
+        memcpy(r->fitness.uuid, link.uuid, sizeof(link.uuid));
         code = r->guest.runner->check_fit(j, id, name, &accepted, &why);
         r = local_resource_find(job_get_core(j), id);
         if (r)
@@ -145,9 +153,25 @@ static int run(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
+/* Returns whether the file is the guest's record, HA's link to it, or the copy that a node of 0.6.0 writes. */
+static bool has_definition_in(const LocalResource *r, const char *path)
+{
+        const char *record = str_skip(path, "priv/storaged/domains/");
+        const char *link = str_skip(path, "priv/storaged/ha/links/"),
+                   *copy = str_skip(path, "priv/storaged/ha/guests/");
+        AUTO(freep) char *name = NULL;
+
+        if (record)
+                return r->fitness.uuid[0] && str_eq(str_skip(record, r->fitness.uuid), ".json");
+        if (record_name(r->guest.id, &name) < 0)
+                return false;
+        if (link)
+                return str_eq(str_skip(link, name), ".json");
+        return copy && str_eq(str_skip(copy, name), ".xml");
+}
+
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
         LocalResource *r;
 
         if (ha_module_state(c)->agent &&
@@ -155,21 +179,18 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 ha_module_state(c)->agent->spot_check_usec = 0;
                 background_task_schedule(c, &ha_fitness_background_task, 0);
         }
-        if (!ha_module_state(c)->agent || !file)
+        if (!ha_module_state(c)->agent || !e->path)
                 return;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry) {
-                AUTO(freep) char *name = NULL;
-
-                if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
+                if (has_definition_in(r, e->path))
                         ha_fitness_schedule_check(r);
-        }
 }
 
 const BackgroundTask ha_fitness_background_task = {
         .name = "ha",
         .id = "fitness",
         .wake_on = WAKE_ON_MEMBERS,
-        .files = WATCHED_FILES("priv/storaged/ha/guests*"),
+        .files = WATCHED_FILES("priv/storaged/domains*", "priv/storaged/ha/links*", "priv/storaged/ha/guests*"),
         .on_event = on_event,
         .run = run,
         .is_paced = true,

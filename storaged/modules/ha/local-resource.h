@@ -9,6 +9,7 @@
 #include "modules/ha-state/rules/agent.h"
 #include "modules/ha/disks.h"
 #include "modules/ha/runner.h"
+#include "wire/domain-xml.h"
 
 /* The progress of a guest's start that HA has not ordered; see manual-start.c. */
 enum manual_start {
@@ -91,7 +92,8 @@ typedef struct ResourceFitness {
         uint64_t unfit_until_usec; /* after a failed start, no check clears the obstacle before this time */
         /* The number of failed starts since the guest last ran here. Each doubles the time until unfit_until_usec. */
         unsigned n_unfit_starts;
-        uint64_t due_usec; /* the time of the next check */
+        uint64_t due_usec;           /* the time of the next check */
+        char uuid[DOMAIN_UUID_SIZE]; /* names the guest's record, whose changes call for another check; or "" */
 } ResourceFitness;
 
 /* The reasons that delay the guest's start. */

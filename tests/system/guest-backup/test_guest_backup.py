@@ -204,7 +204,7 @@ class Restores(BackupTest):
         self.assertIn("does not exist", self.refusal("guest", "backup", "web", "--storage", "gone"))
         self.virsh("destroy", "web")
         self.virsh("attach-disk", "web", self.d.path(self.d.alloc("one", 100, format="raw")), "vdc", "--mode", "shareable", "--config")
-        self.assertIn("its disk vdc is encrypted, shared", self.refusal("guest", "backup", "web", "--storage", "nas"))
+        self.assertIn("its disk vdc is shared", self.refusal("guest", "backup", "web", "--storage", "nas"))
         self.assertEqual(self.files(), [])
         backup = self.back_up(**{"exclude-disks": "vdc"})
         self.assertIn("is not the backup of a libvirt guest", self.refusal("guest", "restore", self.volid, "--storage", "one"))
