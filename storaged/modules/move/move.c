@@ -448,7 +448,8 @@ int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_e
         TRY(plan_all(j, &b, err));
         const int r = move_all(j, &b, err);
         /* After a failure, too, because a repeated move of the guest no longer sees the disks that have moved. */
-        if (spec.delete_source && (r >= 0 || (spec.guest && r != -ECANCELED)))
+        const bool is_over = r >= 0 || (spec.guest && r != -ECANCELED);
+        if (spec.delete_source && is_over)
                 delete_sources(j, &b);
         TRY(r);
         VEC_EACH (disk, &b.disks)
