@@ -110,8 +110,7 @@ class Files(Plugging):
         self.assertEqual(self.data(volid), before)
         self.eject("vdb")
         self.wait_for("running", "vda", "vda")
-        wait_until(lambda: "GUEST_DISK_UNSAFE" not in self.problems(), "the danger is over", PATIENCE, 0.2)
-        self.assertIn("GUEST_DISK_REMOVED", self.problems())
+        inbox.expect(ALARM, "ended", self.n1.d)
 
     def test_a_qcow2_volume_is_taken_away_if_it_is_raw(self):
         volid = self.n1.d.alloc("pool", 100, size="1M", format="qcow2")

@@ -386,6 +386,22 @@ static int ask_guest(virDomain *domain, json_object *args, json_object **ret, st
         return 0;
 }
 
+/*
+ * libvirt does not always rewrite its status file when a guest gives a device up. A change of the metadata makes it do
+ * so, even one that removes nothing.
+ */
+static int refresh_status(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL;
+        xmlNode *disk = NULL;
+
+        TRY(find_unsafe(domain, args, &live, &disk, err));
+        if (!disk && virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL, "urn:storaged:nothing",
+                                          VIR_DOMAIN_AFFECT_LIVE) < 0)
+                return domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err);
+        return 0;
+}
+
 /* A node without a device would make QEMU refuse the guest's internal snapshots. */
 static int tidy(virDomain *domain, json_object *args, struct storaged_error *err)
 {
@@ -419,7 +435,8 @@ static const struct {
         const char *name;
         int (*run)(virDomain *domain, json_object *args, struct storaged_error *err);
 } changes[] = {
-        { "attach", attach }, { "detach", detach }, { "cut-off", cut_off }, { "tidy", tidy }, { "forget", forget },
+        { "attach", attach }, { "detach", detach }, { "cut-off", cut_off },
+        { "tidy", tidy },     { "forget", forget }, { "refresh", refresh_status },
 };
 
 int plug_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,

@@ -20,6 +20,7 @@
  *   origins  returns {DISK: whether it was hot-plugged} for the names in args["disks"];
  *   cut-off  ends a paused guest's access to the disk. A virtio disk stays as an empty device, and any other is gone;
  *   ask      asks the guest to give that device up, and does not wait. Returns {"writable"} if it is not cut off;
+ *   refresh  has libvirt rewrite its status file if the device is gone;
  *   tidy     removes from QEMU what `cut-off` has added, once the device is gone;
  *   forget   removes the writable disks with that source from the definition; with args["only-raw"], the raw ones.
  *

@@ -222,8 +222,13 @@ static int drop_unplugged(Job *j, Removal *x, const Guest *g, struct storaged_er
         for (size_t i = x->disks.n; i-- > 0;) {
                 UnsafeDisk *d = &x->disks.items[i];
 
-                if (is_attached(g, d))
+                if (is_attached(g, d)) {
+                        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next pass tries again */
+
+                        if (d->stage != UNSAFE_WRITABLE)
+                                (void) call_libvirt(j, g, "plug-refresh", d, NULL, &ignored);
                         continue;
+                }
                 if (d->stage == UNSAFE_WRITABLE)
                         TRY(remove_from_definition(j, g, d, err));
                 TRY(call_libvirt(j, g, "plug-tidy", d, NULL, err));
