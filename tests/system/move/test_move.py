@@ -109,7 +109,7 @@ class Stopped(Case):
         copy = self.move(volume, "bb")
         self.d.pvesm("free", copy)
         self.assertEqual(self.d.alloc("bb"), copy)
-        self.assertIn("pvesm free", self.d.pvesm("move", volume, "bb", "--delete", "1").out)
+        self.assertIn("may be the only copy", self.d.pvesm("move", volume, "bb", "--delete", "1", check=False).err)
         self.assertEqual(self.d.volids("aa"), [volume])
 
     def test_repeated_move_keeps_a_template_whose_copy_was_replaced(self):
@@ -119,8 +119,9 @@ class Stopped(Case):
         self.d.pvesm("free", copy)
         wait_until(lambda: time.time() > made + 1.1, "the next second")  # the resolution of a volume's ctime
         self.assertEqual(self.d.pvesm("template", self.d.alloc("bb")).out.strip(), copy)
-        self.assertIn("pvesm free", self.d.pvesm("move", self.d.alloc("aa", 101), "bb", "--with", base, "--delete", "1").out)
-        self.assertEqual(self.d.volids("aa"), [base])
+        said = self.d.pvesm("move", self.d.alloc("aa", 101), "bb", "--with", base, "--delete", "1", check=False)
+        self.assertIn("may be the only copy", said.err)
+        self.assertEqual(self.d.volids("aa"), [base, "aa:101/vm-101-disk-0.raw"])
 
     def test_files_keep_name_notes_and_protection(self):
         names = ["backup/vzdump-qemu-100-2026_01_01-10_00_00.vma", "iso/x.iso", "snippets/move"]
