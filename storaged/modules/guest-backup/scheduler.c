@@ -73,7 +73,9 @@ static bool still_may_prune(const Attempt *a)
 
         if (!a->may_prune || !job || job->error)
                 return false;
-        return survey_trusts_job(survey, job) && !job->keeps_all && str_eq(job->retention ?: "", a->retention ?: "");
+        if (job->keeps_all || !survey_trusts_job(survey, job))
+                return false;
+        return str_eq(job->retention ?: "", a->retention ?: "");
 }
 
 static int prune(Job *j, Attempt *a, const char *volid, struct storaged_error *err)
