@@ -194,6 +194,15 @@ class Restores(WithGuests):
         self.guest("restore", backup, "--storage", "two", "--name", "web")
         self.assertNotEqual(self.virsh("domuuid", "web"), uuid)
 
+    def test_a_long_list_of_excluded_disks_becomes_a_digest(self):
+        slots = [f"vd{letter}" for letter in "abcdefghijklmnop"]
+        self.define("web", "".join(disk(image(f"{self.tmp}/{slot}.raw"), f"dev='{slot}'") for slot in slots))
+        self.d.pvesm("backup-job", "add", "night", "--schedule", "yearly", "--storage", "nas", "--all", "1",
+                     "--exclude-disks", ",".join(f"web:{slot}" for slot in slots[1:]))
+        wait_until(lambda: "current" in self.d.pvesm("backup-job", "check").out, "the backup counts", PATIENCE, 0.2)
+        [backup] = self.d.get(self.d.at("nas", "/content"))
+        self.assertRegex(backup["volid"], r"-without-[0-9a-f]{40}.json$")
+
     def test_a_backup_without_disks_displaces_none_with_data(self):
         self.define("web", disk(self.volume()))
         backup = self.back_up("web")
