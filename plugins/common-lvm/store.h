@@ -131,7 +131,7 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED
 uint64_t lvm_qcow2_image_bytes(uint64_t bytes);
 /* The same with room for dirty bitmaps, which the LVs of 0.3.0 and of Proxmox VE lack. */
 uint64_t lvm_qcow2_bytes(uint64_t bytes);
-/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (modules/san/vg-protect.c). */
+/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (vg-protect.c). */
 bool lvm_wants_skip_flag(const Lvm *l, const char *name);
 int lvm_remove(Lvm *l, const char *name, STORAGED_ERR);
 /* Renames an LV, and waits until its device has the new path. `action` is for the error message. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Each node examines its own devices. Its daemon publishes the result in the cluster directory
- * (modules/san/vg-stray.c), where the workers of the other nodes read it.
+ * (modules/san/vg/vg-stray.c), where the workers of the other nodes read it.
  */
 #include "common-lvm/stray.h"
 

@@ -11,10 +11,10 @@
  * nodes at least one sees the other.
  *
  * On the node itself, a flock() shows that the lock file is in use. The kernel keeps the flock until the process's last
- * write has ended, even if the process was killed. modules/san/vg-writers.c removes leftover lock files.
+ * write has ended, even if the process was killed. modules/san/vg/vg-writers.c removes leftover lock files.
  *
  * After a network split, both sides may have a writable cluster directory. So after the lock file was created, the
- * daemon must also confirm that the other side can't write (modules/san/vg-majority.c).
+ * daemon must also confirm that the other side can't write (modules/san/vg/vg-majority.c).
  */
 #include "common-lvm/writer.h"
 

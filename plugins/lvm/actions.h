@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Actions on volume groups; the core combines them (storaged/modules/san/vg.c). */
+/* Actions on volume groups; the core combines them (storaged/modules/san/vg/vg.c). */
 #include "lvm/lvm.h"
 
 extern const struct storaged_action lvm_actions[];

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Lists, sets and clears LVM's activation-skip flag on existing disks, for modules/san/vg-protect.c. Thin disks always
- * keep the flag, and LVs that were named by hand are left alone.
+ * Lists, sets and clears LVM's activation-skip flag on existing disks, for modules/san/vg/vg-protect.c. Thin disks
+ * always keep the flag, and LVs that were named by hand are left alone.
  *
  * l->state must be current. Each function appends names of LVs to the array `names`.
  */

@@ -15,8 +15,8 @@
 #include "multipath/settings.c"
 #include "common/vpd.c"
 
-#include "modules/san/multipath-entries.h"
-#include "modules/san/multipath-text.h"
+#include "modules/san/multipath/multipath-entries.h"
+#include "modules/san/multipath/multipath-text.h"
 #include "wire/wwid.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Asks the other nodes for stray devices (modules/san/vg-stray.h) before space is allocated in a volume group. */
+/* Asks the other nodes for stray devices (modules/san/vg/vg-stray.h) before space is allocated in a volume group. */
 #include "core/config/config.h"
 #include "core/job/job.h"
 

@@ -11,7 +11,7 @@
 #include "core/storage/action.h"
 #include "core/volume/volume.h"
 #include "modules/lun-copy/rules.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

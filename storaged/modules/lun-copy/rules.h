@@ -4,7 +4,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/lun-copy/copy.h"
 
-/* Whether a LUN of the inventory (modules/san/lun.h) has a copy of a storage's volume group. */
+/* Whether a LUN of the inventory (modules/san/lun/lun.h) has a copy of a storage's volume group. */
 bool lun_is_copy(json_object *lun);
 /* Fills *ret from an array of such LUNs. Refuses an original, a LUN that is no copy, and LUNs that don't go together.
  */

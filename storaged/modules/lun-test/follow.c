@@ -9,7 +9,7 @@
 #include "modules/lun-test/clean-up.h"
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/record-kinds.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "wire/lun-test-area.h"
 
 #define PAUSE_USEC (2 * USEC_PER_SEC)

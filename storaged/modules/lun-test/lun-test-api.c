@@ -12,8 +12,8 @@
 #include "modules/lun-test/record-kinds.h"
 #include "modules/lun-test/run.h"
 #include "modules/lun-test/verdicts.h"
-#include "modules/san/lun-cluster.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun-cluster.h"
+#include "modules/san/lun/lun.h"
 #include "wire/json-literal.h"
 
 /* --- running a test */

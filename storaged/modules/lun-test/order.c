@@ -10,8 +10,8 @@
 #include "core/config/traits.h"
 #include "core/job/each.h"
 #include "core/storage/action.h"
-#include "modules/san/lun-cluster.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun-cluster.h"
+#include "modules/san/lun/lun.h"
 
 /* --- running an action */
 

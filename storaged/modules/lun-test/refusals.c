@@ -11,10 +11,10 @@
 #include "modules/fencing/fencing-state.h"
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/rules.h"
-#include "modules/san/lun-cluster.h"
-#include "modules/san/lun-guests.h"
-#include "modules/san/lun.h"
-#include "modules/san/vg.h"
+#include "modules/san/lun/lun-cluster.h"
+#include "modules/san/lun/lun-guests.h"
+#include "modules/san/lun/lun.h"
+#include "modules/san/vg/vg.h"
 #include "wire/lun-test-area.h"
 
 #define KEY_WITHOUT_CLUSTER "0x1000000000000001" /* the key that the node gets as the first member of a cluster */

@@ -14,9 +14,9 @@
 #include "modules/lun-test/refusals.h"
 #include "modules/lun-test/steps.h"
 #include "modules/lun-test/verdicts.h"
-#include "modules/san/lun-job.h"
-#include "modules/san/lun.h"
-#include "modules/san/multipath-pve.h"
+#include "modules/san/lun/lun-job.h"
+#include "modules/san/lun/lun.h"
+#include "modules/san/multipath/multipath-pve.h"
 #include "wire/json-literal.h"
 #include "wire/vg-record.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Takes the LUNs of a volume group off one node, in the order of san/lun-remove.c, and brings them back. */
+/* Takes the LUNs of a volume group off one node, in the order of lun-remove.c, and brings them back. */
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "core/storage/action.h"
-#include "modules/san/lun-cluster.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun-cluster.h"
+#include "modules/san/lun/lun.h"
 #include "modules/separate/parts.h"
 
 #define MAP_WAIT_USEC (90 * USEC_PER_SEC)

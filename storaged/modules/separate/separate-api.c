@@ -9,7 +9,7 @@
 #include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "modules/separate/separate.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"

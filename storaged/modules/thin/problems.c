@@ -101,7 +101,7 @@ static int is_overdue(Core *c, void *name, struct storaged_error *err)
                (uint64_t) st.st_mtime * USEC_PER_SEC + OVERDUE_USEC < clock_usec(CLOCK_REALTIME);
 }
 
-/* Lists the writer locks (modules/san/vg-writers.h) of other nodes that were lost, or that hang in their change. */
+/* Lists the writer locks (modules/san/vg/vg-writers.h) of other nodes that were lost, or that hang in their change. */
 static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;

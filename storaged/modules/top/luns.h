@@ -26,7 +26,7 @@ typedef struct MeteredLun {
 } MeteredLun;
 
 typedef struct MeteredLuns {
-        json_object *inventory; /* the array of LUNs from modules/san/lun.h; NULL until the first one arrives */
+        json_object *inventory; /* the array of LUNs from modules/san/lun/lun.h; NULL until the first one arrives */
         VEC(MeteredLun) all;
         bool has_san;       /* some LUN is outside the node */
         uint64_t minute;    /* the minute of the last sample, since 1970 */

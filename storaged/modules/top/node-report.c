@@ -4,7 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "modules/san/lun-storages.h"
+#include "modules/san/lun/lun-storages.h"
 #include "modules/top/module-state.h"
 #include "wire/json-literal.h"
 

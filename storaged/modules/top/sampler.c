@@ -9,7 +9,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/job/thread.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "modules/top/module-state.h"
 
 #define WATCHED_PERIOD_USEC (2 * USEC_PER_SEC)

@@ -4,7 +4,7 @@
 #include "api/request.h"
 #include "core/config/config.h"
 #include "core/nodes/nodes.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "modules/top/cluster-report.h"
 #include "modules/top/node-report.h"
 #include "modules/top/rights.h"

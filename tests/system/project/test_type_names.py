@@ -40,7 +40,7 @@ class TypeNames(DaemonTest):
                 self.assertRegex(result.out, f"storaged/{file}:1: ?{re.escape(line)}")
 
     def test_the_rooms_of_types_and_the_exceptions_pass(self):
-        for file, line in [("modules/san/vg.c", 'type = "lvm";'),
+        for file, line in [("modules/san/vg/vg.c", 'type = "lvm";'),
                            ("wire/qemu-args.c", 'is(driver, "rbd")'),
                            ("modules/proxmox/x.c", 'return strstr(volname, "-fleece-");'),
                            ("core/config/traits.c", "return s->type->naming == STORAGED_NAMING_RBD;"),

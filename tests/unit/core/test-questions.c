@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/lun-cluster.h"
+#include "modules/san/lun/lun-cluster.h"
 #include "core/storage/dry-run.h"
 #include "modules/guest/removal-preview.h"
 #include "core/volume/volume.h"

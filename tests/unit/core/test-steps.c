@@ -11,13 +11,13 @@
 #include <cmocka.h>
 
 #include "base/fault.h"
-#include "modules/separate/isolate/isolate.h"
 #include "modules/lun-test/steps.h"
 #include "modules/members/bootstrap.h"
 #include "modules/members/command.h"
 #include "modules/members/renewal.h"
-#include "modules/san/lun-job.h"
-#include "modules/san/setup.h"
+#include "modules/san/lun/lun-job.h"
+#include "modules/san/vg/setup.h"
+#include "modules/separate/isolate/isolate.h"
 #include "modules/separate/separate.h"
 #include "tests/unit/core/play.h"
 

@@ -12,7 +12,7 @@
 #include "api/http/server.h"
 #include "modules/guest/inventory.h"
 #include "core/nodes/links.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "core/storage/storage.h"
 #include "tests/unit/core/play.h"
 

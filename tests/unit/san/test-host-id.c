@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "modules/san/host-id.h"
+#include "modules/san/vg/host-id.h"
 #include "tests/unit/core/paths-fixture.h"
 
 static const char *const three[] = { "n1", "n2", "n3" };

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "modules/san/lun-job.h"
-#include "modules/san/lun-journal.h"
+#include "modules/san/lun/lun-job.h"
+#include "modules/san/lun/lun-journal.h"
 #include "tests/unit/core/two-nodes.h"
 
 #define WWID "3600a"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/lun-cluster.h"
+#include "modules/san/lun/lun-cluster.h"
 #include "wire/json-rows.h"
 
 /* Builds the nodes' LUN lists in descending order. Each node misses some LUNs, and has lost a path to others. */

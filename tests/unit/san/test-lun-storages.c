@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/lun-storages.h"
+#include "modules/san/lun/lun-storages.h"
 #include "wire/json.h"
 
 #define OURS "36000000000000000000000000ab00001"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/multipath-config.h"
+#include "modules/san/multipath/multipath-config.h"
 #include "tests/unit/core/two-nodes.h"
 
 #define BEFORE "wwid: 3600b\n\n"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/multipath-text.c"
+#include "modules/san/multipath/multipath-text.c"
 
 #define A "3600a098000000000000000000000abcd"
 #define B "3600a098000000000000000000000beef"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "modules/san/setup.h"
+#include "modules/san/vg/setup.h"
 #include "core/storage/definition.h"
 #include "tests/unit/core/two-nodes.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/str.h"
-#include "modules/san/vg.h"
+#include "modules/san/vg/vg.h"
 #include "wire/json.h"
 
 #define WWID "3600"

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "modules/guest/lone-side.h"
-#include "modules/san/vg-writers.h"
-#include "modules/san/vg.h"
+#include "modules/san/vg/vg-writers.h"
+#include "modules/san/vg/vg.h"
 #include "tests/unit/core/two-nodes.h"
 
 #define WWID "3600"

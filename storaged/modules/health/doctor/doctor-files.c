@@ -18,7 +18,7 @@
 #include "cluster/membership.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
-#include "modules/san/multipath-config.h"
+#include "modules/san/multipath/multipath-config.h"
 #include "modules/san/record-kinds.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"

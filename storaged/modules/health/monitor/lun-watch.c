@@ -14,7 +14,7 @@
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/health/record-kinds.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 

@@ -14,8 +14,8 @@
 #include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
-#include "modules/san/lun-storages.h"
-#include "modules/san/lun.h"
+#include "modules/san/lun/lun-storages.h"
+#include "modules/san/lun/lun.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
