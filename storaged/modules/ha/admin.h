@@ -2,7 +2,7 @@
 #pragma once
 /* The changes that administrators make: edits of the files below ha/, the mode, and commands. */
 #include "modules/ha-state/rules/edit.h"
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 /* Edits a file. `warnings` gets the guests that can then not fail over. It may be NULL if only a state is set. */
 int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err);

@@ -9,7 +9,7 @@
 #include "core/config/config.h"
 #include "core/module.h"
 #include "modules/ha/admin.h"
-#include "modules/ha/can-fence.h"
+#include "modules/ha/agent/can-fence.h"
 #include "modules/ha/lasting-locks.h"
 #include "modules/ha/losses.h"
 #include "modules/ha/setup.h"

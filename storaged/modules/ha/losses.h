@@ -9,7 +9,7 @@
 #include "core/job/job.h"
 #include "modules/ha-state/rules/edit.h"
 #include "modules/ha-state/rules/plan.h"
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 #define HA_FAILURE_PLAN_NO_QUORUM \
         MSG(OTHER_NODES_NO_QUORUM, "the other nodes would have no quorum") /* a resource's "reason" in the plan */

@@ -10,9 +10,9 @@
 #include "base/alloc.h"
 #include "base/macro.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/ha/presence.h"
-#include "modules/ha/local-resource.h"
-#include "modules/ha/view.h"
+#include "modules/ha/agent/local-resource.h"
+#include "modules/ha/manager/presence.h"
+#include "modules/ha/manager/view.h"
 
 #define FAILOVER_SHOWN_S 3600
 #define DOWN_USEC (60 * USEC_PER_SEC)

@@ -2,7 +2,7 @@
 #pragma once
 /* Gathers the facts from which modules/ha-state/rules/hazard.h decides whether the setup is safe. */
 #include "modules/ha-state/rules/hazard.h"
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 /* Describes this node's setup in a new object: {"pve", "pacemaker", "watchdog", "lasting-locks"}. */
 int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err);

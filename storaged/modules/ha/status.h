@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Writes the state of high availability as JSON. modules/ha/ha.answers describes the members. */
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 /* Appends the rows of Proxmox VE's status/current. Returns 0 or -ENOMEM. */
 int ha_status_write(const Core *c, const HaView *v, StrBuf *b);

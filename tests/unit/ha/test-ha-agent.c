@@ -8,9 +8,9 @@
 
 #include "modules/guest-domain/newest.h"
 #include "modules/guest-domain/portable.h"
-#include "modules/ha/disks.h"
-#include "modules/ha/lasting-locks.h"
 #include "modules/ha-state/identity.h"
+#include "modules/ha/agent/disks.h"
+#include "modules/ha/lasting-locks.h"
 #include "wire/domain-xml.h"
 #include "core/volume/lease.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/job/background-task.h"
-#include "modules/ha/local-resource.h"
+#include "modules/ha/agent/local-resource.h"
 
 extern const BackgroundTask ha_fitness_background_task;
 

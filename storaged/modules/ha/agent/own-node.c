@@ -3,7 +3,7 @@
  * Handles this node's joining and leaving of HA. Only an explicit command announces a shutdown of the node. Stopping
  * storaged never does, so a restart or an upgrade moves no guests.
  */
-#include "modules/ha/own-node.h"
+#include "modules/ha/agent/own-node.h"
 
 #include "base/alloc.h"
 #include "base/fs.h"
@@ -15,18 +15,18 @@
 #include "core/nodes/node-call.h"
 #include "core/volume/held.h"
 #include "host/guest-process.h"
-#include "modules/fencing/guard-watchdog.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/fencing/guard-watchdog.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/rules/guard.h"
 #include "modules/ha/admin.h"
-#include "modules/ha/agent.h"
-#include "modules/ha/can-fence.h"
+#include "modules/ha/agent/agent.h"
+#include "modules/ha/agent/can-fence.h"
+#include "modules/ha/agent/local-resource.h"
+#include "modules/ha/agent/suspend.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/local-resource.h"
-#include "modules/ha/suspend.h"
 #include "modules/members/services.h"
 #include "wire/volname.h"
 

@@ -4,7 +4,7 @@
  * background task, so that a hung storage does not delay a power agent. An action is repeated, with growing pauses, for
  * as long as a new decision would still ask for it.
  */
-#include "modules/ha/actions.h"
+#include "modules/ha/manager/actions.h"
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -14,7 +14,7 @@
 #include "modules/fencing/locks.h"
 #include "modules/fencing/power.h"
 #include "modules/ha-state/rules/agent.h"
-#include "modules/ha/manager.h"
+#include "modules/ha/manager/manager.h"
 
 typedef struct Action {
         enum ha_action_kind kind;

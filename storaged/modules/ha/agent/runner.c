@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/ha/runner.h"
+#include "modules/ha/agent/runner.h"
 
 #include "base/alloc.h"
 #include "base/macro.h"

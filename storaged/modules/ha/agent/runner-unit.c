@@ -2,13 +2,13 @@
 /* Runs systemd units. A unit has no hook, so the agent activates and releases its volumes. */
 #include "base/alloc.h"
 #include "base/try.h"
-#include "modules/ha/runner.h"
+#include "modules/ha/agent/runner.h"
 
 #include "base/fs.h"
 #include "base/parse.h"
 #include "core/config/config.h"
 #include "modules/ha-state/ownership.h"
-#include "modules/ha/disks.h"
+#include "modules/ha/agent/disks.h"
 #include "modules/members/services.h"
 #include "wire/volname.h"
 

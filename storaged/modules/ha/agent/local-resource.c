@@ -5,7 +5,7 @@
  * If a job fails, the order stays unanswered, and the job is repeated after a pause. If the guest's start, stop or move
  * itself fails, it is not repeated here. That failure is reported to the manager, which decides whether to try again.
  */
-#include "modules/ha/local-resource.h"
+#include "modules/ha/agent/local-resource.h"
 
 #include <assert.h>
 #include <poll.h>
@@ -19,15 +19,15 @@
 #include "base/timer.h"
 #include "base/try.h"
 #include "core/nodes/guard-client.h"
-#include "modules/guest/domain/domain.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest-domain/published-domain.h"
+#include "modules/guest/domain/domain.h"
 #include "modules/ha-state/definition.h"
 #include "modules/ha-state/gate.h"
 #include "modules/ha/admin.h"
-#include "modules/ha/agent.h"
-#include "modules/ha/disks.h"
-#include "modules/ha/fitness.h"
+#include "modules/ha/agent/agent.h"
+#include "modules/ha/agent/disks.h"
+#include "modules/ha/agent/fitness.h"
 #include "modules/ha/module-state.h"
 #include "modules/migration/migration.h"
 

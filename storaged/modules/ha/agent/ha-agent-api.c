@@ -8,8 +8,8 @@
 #include "base/try.h"
 #include "modules/guest-domain/follow.h"
 #include "modules/ha/adopt.h"
-#include "modules/ha/agent.h"
-#include "modules/ha/own-node.h"
+#include "modules/ha/agent/agent.h"
+#include "modules/ha/agent/own-node.h"
 #include "modules/proxmox/claim-idle.h"
 #include "wire/json-literal.h"
 

@@ -3,7 +3,7 @@
  * Builds a view, which is the input for HA's decisions. The files are read first. This node's observations are then
  * added without waiting in between, so that they are consistent.
  */
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 #include "base/alloc.h"
 #include "base/fault.h"
@@ -18,11 +18,11 @@
 #include "modules/fencing/locks.h"
 #include "modules/fencing/power.h"
 #include "modules/fencing/step.h"
-#include "modules/guest-domain/portable.h"
 #include "modules/guest-control/policy.h"
+#include "modules/guest-domain/portable.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/rules/agent.h"
-#include "modules/ha/presence.h"
+#include "modules/ha/manager/presence.h"
 
 #define MIGRATIONS_AT_ONCE 4
 

@@ -4,7 +4,7 @@
  * The task that logs a failover. It only observes the HA manager. For each guest, it shows how the old copy is known to
  * have stopped, and when each step happened.
  */
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 /*
  * Logs the failovers' progress from a decision of the manager that has taken effect. If memory is short, a failover

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/ha/heartbeats.h"
+#include "modules/ha/manager/heartbeats.h"
 
 #include <sys/socket.h>
 

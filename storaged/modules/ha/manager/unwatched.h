@@ -6,7 +6,7 @@
  * other that is not under HA, so that record is the newer one. This concerns only the separate copies that 0.6.0 has
  * written or still needs (ha-state/definition.h).
  */
-#include "modules/ha/view.h"
+#include "modules/ha/manager/view.h"
 
 /*
  * Updates HA's copy of the definition for each such guest that the decision takes from its node. Call it under HA_LOCK,

@@ -4,7 +4,7 @@
  * needs one, and writes the node's report. A round never waits for libvirt or a storage, so one hung guest delays no
  * other.
  */
-#include "modules/ha/agent.h"
+#include "modules/ha/agent/agent.h"
 
 #include <sys/inotify.h>
 #include <sys/param.h>
@@ -26,11 +26,11 @@
 #include "host/guest-process.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/ha/adopt.h"
-#include "modules/ha/fitness.h"
+#include "modules/ha/agent/fitness.h"
+#include "modules/ha/agent/local-resource.h"
+#include "modules/ha/agent/own-node.h"
+#include "modules/ha/agent/reach.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/own-node.h"
-#include "modules/ha/reach.h"
-#include "modules/ha/local-resource.h"
 #include "modules/migration/migration.h"
 
 #define PERIOD_USEC (10 * USEC_PER_SEC)

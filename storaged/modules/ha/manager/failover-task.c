@@ -3,7 +3,7 @@
  * Logs the progress of a failover in a task. Times are measured from Corosync's report of the node's loss. If the
  * manager changes, the new manager begins its own task for the remaining guests.
  */
-#include "modules/ha/failover-task.h"
+#include "modules/ha/manager/failover-task.h"
 
 #include <sys/param.h>
 

@@ -7,7 +7,7 @@
  * The safety of a failover does not depend on this. storaged-guard remembers the pause for as long as the guest's
  * process lives.
  */
-#include "modules/ha/suspend.h"
+#include "modules/ha/agent/suspend.h"
 
 #include <errno.h>
 #include <string.h>
@@ -22,8 +22,8 @@
 #include "modules/guest-control/control.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/rules/guard.h"
+#include "modules/ha/agent/local-resource.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/local-resource.h"
 
 #define LEAD_S 3u /* a guest is paused this long before the guard would freeze it */
 #define AT_ONCE 16

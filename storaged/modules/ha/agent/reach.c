@@ -4,7 +4,7 @@
  * still do I/O while a lock daemon is down, and stay cut off after sanlock has lost its lease. So once a storage fails,
  * the guests' disks get test reads until both the storage and the disks are back.
  */
-#include "modules/ha/reach.h"
+#include "modules/ha/agent/reach.h"
 
 #include "base/alloc.h"
 #include "base/try.h"
@@ -12,9 +12,9 @@
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
-#include "modules/ha/agent.h"
+#include "modules/ha/agent/agent.h"
+#include "modules/ha/agent/local-resource.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/local-resource.h"
 #include "wire/json-rows.h"
 
 #define STATUS_AGE_USEC (30 * USEC_PER_SEC)

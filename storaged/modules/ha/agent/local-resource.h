@@ -7,8 +7,8 @@
 #include "base/strmap.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/rules/agent.h"
-#include "modules/ha/disks.h"
-#include "modules/ha/runner.h"
+#include "modules/ha/agent/disks.h"
+#include "modules/ha/agent/runner.h"
 #include "wire/domain-xml.h"
 
 /* The progress of a guest's start that HA has not ordered; see manual-start.c. */

@@ -4,7 +4,7 @@
  * the list before storaged-guard begins to rely on its fencing, and is removed only after the guard has stopped relying
  * on it.
  */
-#include "modules/ha/can-fence.h"
+#include "modules/ha/agent/can-fence.h"
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -17,8 +17,8 @@
 #include "modules/fencing/step.h"
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/survivor.h"
+#include "modules/ha/agent/local-resource.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/local-resource.h"
 
 #define ASK_USEC (300 * USEC_PER_SEC)     /* the storages are polled, as no event announces a new export hook */
 #define ASK_LUNS_USEC (60 * USEC_PER_SEC) /* any machine on the SAN can leave a key on a LUN */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/ha/unwatched.h"
+#include "modules/ha/manager/unwatched.h"
 
 #include <sys/param.h>
 

@@ -3,7 +3,7 @@
  * Takes over and releases the volumes of HA guests. The holder of each lease is checked separately: the manager's order
  * to start proves nothing about that node, which need not be the guest's last owner.
  */
-#include "modules/ha/disks.h"
+#include "modules/ha/agent/disks.h"
 
 #include "base/alloc.h"
 #include "base/try.h"

@@ -10,7 +10,7 @@
 #include "modules/guest-domain/published-domain.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
-#include "modules/ha/local-resource.h"
+#include "modules/ha/agent/local-resource.h"
 
 #include "base/log.h"
 #include "core/job/record.h"

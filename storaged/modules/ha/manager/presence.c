@@ -6,19 +6,19 @@
  * Heartbeats travel in files or as messages. Constant writes to files would wear out every node's disk. So the writes
  * stop once each node's heartbeat file says that the node can receive the messages.
  */
-#include "modules/ha/presence.h"
+#include "modules/ha/manager/presence.h"
 
 #include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
-#include "modules/fencing/locks.h"
 #include "modules/fencing/fencing-state.h"
+#include "modules/fencing/locks.h"
 #include "modules/fencing/record-kinds.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/ha-state/store.h"
-#include "modules/ha/heartbeats.h"
-#include "modules/ha/manager.h"
+#include "modules/ha/manager/heartbeats.h"
+#include "modules/ha/manager/manager.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/record-kinds.h"
 #include "wire/json-literal.h"

@@ -14,8 +14,8 @@
  * after a new report from this node, or with evidence that it does not run here.
  */
 #include "base/try.h"
+#include "modules/ha/agent/local-resource.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/local-resource.h"
 
 #include "base/log.h"
 #include "modules/guest/domain/domain.h"

@@ -12,10 +12,10 @@
 #include "modules/guest-domain/portable.h"
 #include "modules/ha-state/gate.h"
 #include "modules/ha/admin.h"
-#include "modules/ha/agent.h"
+#include "modules/ha/agent/agent.h"
+#include "modules/ha/agent/local-resource.h"
+#include "modules/ha/manager/presence.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/presence.h"
-#include "modules/ha/local-resource.h"
 #include "modules/migration/migration.h"
 
 #define SERVICE ".service"

@@ -3,7 +3,7 @@
  * Checks whether each HA guest could start on this node. The check is repeated after a new definition, a failed start,
  * a failover, or a change of the node's setup.
  */
-#include "modules/ha/fitness.h"
+#include "modules/ha/agent/fitness.h"
 
 #include <errno.h>
 #include <net/if.h>
@@ -14,7 +14,7 @@
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "modules/ha-state/definition.h"
-#include "modules/ha/agent.h"
+#include "modules/ha/agent/agent.h"
 #include "modules/ha/module-state.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)

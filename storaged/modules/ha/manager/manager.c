@@ -3,17 +3,17 @@
  * The main loop of the HA manager, which keeps no state between rounds. It decides without holding HA_LOCK, and
  * discards the decision if a record has changed meanwhile.
  */
-#include "modules/ha/manager.h"
+#include "modules/ha/manager/manager.h"
 
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
-#include "modules/ha/actions.h"
-#include "modules/ha/presence.h"
-#include "modules/ha/failover-task.h"
-#include "modules/ha/unwatched.h"
-#include "modules/ha/view.h"
+#include "modules/ha/manager/actions.h"
+#include "modules/ha/manager/failover-task.h"
+#include "modules/ha/manager/presence.h"
+#include "modules/ha/manager/unwatched.h"
+#include "modules/ha/manager/view.h"
 
 static bool has_changes(const HaStore *s, const HaDecision *d)
 {
