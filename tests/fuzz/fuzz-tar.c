@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "core/module.h"
-#include "modules/backup/rules.h"
+#include "modules/config-backup/rules.h"
 #include "modules/modules.h"
 
 #define MAX (4u << 20)

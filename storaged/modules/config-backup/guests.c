@@ -3,7 +3,7 @@
  * Detects outdated guest configurations in a backup. The evidence comes from the running guests, the disks of other
  * guests, and the records of volume moves, both current and in the backup.
  */
-#include "modules/backup/guests.h"
+#include "modules/config-backup/guests.h"
 
 #include "base/alloc.h"
 #include "base/try.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/backup/record-kinds.h"
+#include "modules/config-backup/record-kinds.h"
 
 #include "core/job/record-table.h"
 

@@ -3,7 +3,7 @@
  * The rules for which files are backed up and restored. A restore must not start or block any operation, nor bring back
  * a key that was replaced.
  */
-#include "modules/backup/rules.h"
+#include "modules/config-backup/rules.h"
 
 #include <fnmatch.h>
 

@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "core/module.h"
 #include "core/record-kinds.h"
-#include "modules/backup/backup.h"
+#include "modules/config-backup/backup.h"
 
 #include <time.h>
 
@@ -22,9 +22,9 @@
 #include "core/nodes/removed.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
-#include "modules/backup/guests.h"
-#include "modules/backup/record-kinds.h"
-#include "modules/backup/rules.h"
+#include "modules/config-backup/guests.h"
+#include "modules/config-backup/record-kinds.h"
+#include "modules/config-backup/rules.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory.h"
 #include "wire/json-literal.h"

@@ -4,7 +4,7 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "base/try.h"
-#include "modules/backup/backup.h"
+#include "modules/config-backup/backup.h"
 
 static int back_up(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The kinds of record that the module `backup` stores. record-kinds.c describes each. */
+/* The kinds of record that the module `config-backup` stores. record-kinds.c describes each. */
 #include "core/job/record.h"
 
 extern const RecordKind archive_record_kind;

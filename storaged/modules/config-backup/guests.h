@@ -5,7 +5,7 @@
  * harm its data.
  */
 #include "core/nodes/everywhere.h"
-#include "modules/backup/rules.h"
+#include "modules/config-backup/rules.h"
 
 /* The guests as they are now. A zeroed struct is filled when it is first needed. */
 typedef struct PresentGuests {

@@ -3,7 +3,7 @@
  * Packs the cluster directory into a backup archive. This takes no lock, so it works without quorum. Each file in the
  * archive is still complete, because files are replaced atomically.
  */
-#include "modules/backup/backup.h"
+#include "modules/config-backup/backup.h"
 
 #include <time.h>
 
@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/thread.h"
-#include "modules/backup/rules.h"
+#include "modules/config-backup/rules.h"
 #include "wire/tar.h"
 
 #define LIST_TIMEOUT_S 60
