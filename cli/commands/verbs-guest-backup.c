@@ -71,7 +71,7 @@ static const char *cell_reason(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return buf;
 }
 
-static void show_duties(Cli *c, json_object *data)
+static void show_scheduled(Cli *c, json_object *data)
 {
         static const Column columns[] = {
                 { "Guest", "guest", .fits_title = true }, { "Node", "node", .fits_title = true },
@@ -137,7 +137,7 @@ static const Verb backup_verbs[] = {
           .flags = VERB_EXACT,
           .method = "GET",
           .path = "/cluster/backup-info/guests",
-          .show = show_duties,
+          .show = show_scheduled,
           .empty = "No guest is in an enabled backup job." },
         { .name = "guest backup",
           .text = "Back up a libvirt guest to a storage. The guest may be running or stopped.",

@@ -67,7 +67,7 @@ static void postpone(Core *c, const char *guest, enum guest_change change)
         GuestBackupModuleState *state = guest_backup_module_state(c);
         const uint64_t now = now_usec();
 
-        if (!state->survey.has_jobs)
+        if (!state->plan.has_jobs)
                 return;
         if (!state->postponed)
                 state->postponed = json_empty_object();

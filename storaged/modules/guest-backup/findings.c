@@ -149,7 +149,7 @@ int job_findings_check_exclusions(Job *j, BackupJobs *jobs, const Inventory *gue
 
         TRY(job_read_file(j, &exclusions_file, &text, &len, err));
         AUTO_JSON *record = parse(text, len);
-        /* A node without quorum can't write, and the next survey tries again. */
+        /* A node without quorum can't write, and the next round tries again. */
         if (add_new_disks(record, &sighting))
                 (void) job_edit_file(j, &exclusions_file, store_new_disks, &sighting, &ignored);
         VEC_EACH (job, jobs)

@@ -15,7 +15,7 @@
 #include "wire/json-rows.h"
 
 #define ITERATIONS_DEFAULT 10
-#define SURVEY_WAIT_USEC (3 * USEC_PER_SEC)
+#define PLAN_WAIT_USEC (3 * USEC_PER_SEC)
 
 static int64_t get_time(void)
 {
@@ -29,10 +29,10 @@ static bool shows_job(const Request *r, json_object *job)
         return !json_get(job, "storage") || storage_is_visible(r, json_get_string(job, "storage"));
 }
 
-/* Waits briefly for the survey that a change of the jobs has begun, so that the next command shows its result. */
-static int await_survey(Job *j, struct storaged_error *err)
+/* Waits briefly until the plan has followed a change of the jobs, so that the next command shows the result. */
+static int await_plan(Job *j, struct storaged_error *err)
 {
-        const uint64_t end_usec = now_usec() + SURVEY_WAIT_USEC;
+        const uint64_t end_usec = now_usec() + PLAN_WAIT_USEC;
 
         while (background_task_is_running(job_get_core(j), &backup_scheduler_background_task) && now_usec() < end_usec)
                 TRY(job_sleep(j, 20 * USEC_PER_MSEC, err));
@@ -42,15 +42,15 @@ static int await_survey(Job *j, struct storaged_error *err)
 /* The warnings name guests and volumes, so they are only for a user who may back up all guests. */
 static void add_warnings(const Request *r, const char *id, json_object *row)
 {
-        const Survey *survey = &guest_backup_module_state(r->core)->survey;
-        const BackupJob *job = backup_jobs_find(&survey->jobs, id);
+        const BackupPlan *plan = &guest_backup_module_state(r->core)->plan;
+        const BackupJob *job = backup_jobs_find(&plan->jobs, id);
 
         if (!job || access_require(r->core, r->user, PRIV_VM_BACKUP, "/vms", NULL, NULL) < 0)
                 return;
         VEC_EACH (text, &job->doubts)
                 json_array_append(json_ensure(row, "warnings", json_array), json_string(*text));
-        if (survey->stray.n > 0)
-                json_array_append(json_ensure(row, "warnings", json_array), json_string(survey->stray.items[0]));
+        if (plan->stray.n > 0)
+                json_array_append(json_ensure(row, "warnings", json_array), json_string(plan->stray.items[0]));
 }
 
 static int list_jobs(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -58,7 +58,7 @@ static int list_jobs(Job *j, Request *r, json_object **ret, struct storaged_erro
         AUTO(backup_jobs_deinit) BackupJobs jobs = { 0 };
 
         TRY(job_backup_jobs_read(j, &jobs, NULL, err));
-        TRY(await_survey(j, err));
+        TRY(await_plan(j, err));
         *ret = json_array();
         VEC_EACH (job, &jobs) {
                 json_object *row = backup_job_to_json(job, get_time());
@@ -80,21 +80,21 @@ static int show_job(Job *j, Request *r, json_object **ret, struct storaged_error
         return *ret ? 0 : backup_job_fail_missing(request_get(r, "id"), err);
 }
 
-static bool shows_duty(const Request *r, json_object *duty)
+static bool shows_scheduled(const Request *r, json_object *scheduled)
 {
-        return shows_job(r, duty) && guest_is_visible(r, json_get_string(duty, "guest"), duty);
+        return shows_job(r, scheduled) && guest_is_visible(r, json_get_string(scheduled, "guest"), scheduled);
 }
 
-static int list_duties(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+static int list_scheduled(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        Survey *survey = &guest_backup_module_state(r->core)->survey;
+        BackupPlan *plan = &guest_backup_module_state(r->core)->plan;
 
-        TRY(await_survey(j, err));
-        survey_judge(survey);
+        TRY(await_plan(j, err));
+        backup_plan_judge(plan);
         *ret = json_array();
-        VEC_EACH (duty, &survey->duties)
-                json_array_append(*ret, duty_to_json(duty));
-        rows_keep(r, *ret, shows_duty);
+        VEC_EACH (scheduled, &plan->backups)
+                json_array_append(*ret, scheduled_backup_to_json(scheduled));
+        rows_keep(r, *ret, shows_scheduled);
         return 0;
 }
 
@@ -118,7 +118,7 @@ static int list_guests_without_job(Job *j, Request *r, json_object **ret, struct
 
         TRY(job_backup_jobs_read(j, &jobs, NULL, err));
         if (!pve_is_host(r->core))
-                TRY(job_survey_list_guests(j, &guests, err));
+                TRY(job_backup_plan_list_guests(j, &guests, err));
         *ret = json_array();
         INVENTORY_EACH (g, &guests)
                 if (g->name && g->uuid && !is_in_a_job(&jobs, g))
@@ -306,7 +306,7 @@ const Route backup_job_routes[] = {
           .description = "Removes a backup job. Its backups stay.", .job = { "remove", "{id}", edit_job } },
         { "GET", "/cluster/backup-info/guests", AUDIT,
           .description = "Whether the backup of each job's guests is due, as this node saw it in the last minute.",
-          .job = { "list", "backup-duties", list_duties } },
+          .job = { "list", "scheduled-backups", list_scheduled } },
         { "GET", "/cluster/backup-info/not-backed-up", .flags = ROUTE_ANY_PROPERTY, .permission = PERMIT_FILTERED,
           .description = "The libvirt guests that no enabled backup job selects.",
           .job = { "list", "not-backed-up", list_guests_without_job } },

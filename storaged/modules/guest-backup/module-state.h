@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What the module keeps in memory. All of it may be lost. */
-#include "modules/guest-backup/survey.h"
+#include "modules/guest-backup/backup-plan.h"
 
 typedef struct GuestBackupModuleState {
         LIST_HEAD(, ActiveBackup) active; /* active.h */
@@ -10,9 +10,9 @@ typedef struct GuestBackupModuleState {
         json_object *postponed;
 
         /* The scheduler's state. */
-        Survey survey;
-        bool has_surveyed;  /* the first round has ended */
-        char *survey_error; /* why the last round has failed, or NULL */
+        BackupPlan plan;
+        bool has_plan;    /* the first round has ended */
+        char *plan_error; /* why the last round has failed, or NULL */
         bool has_scheduled_backup;
         char *scheduled_upid; /* that backup's task */
         bool is_ending;       /* storaged was asked to stop */

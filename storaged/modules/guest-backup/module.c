@@ -24,8 +24,8 @@ static void deinit_module(Core *c)
         GuestBackupModuleState *s = guest_backup_module_state(c);
 
         json_object_put(TAKE(s->postponed));
-        survey_deinit(&s->survey);
-        free(TAKE(s->survey_error));
+        backup_plan_deinit(&s->plan);
+        free(TAKE(s->plan_error));
 }
 
 static const ProblemCheck problem_checks[] = {

@@ -9,7 +9,7 @@
 #define JOB_ALARM "backup-job"
 #define JOB_PROBLEMS_MAX 100
 
-static const char *explain(Problems *list, const Duty *d)
+static const char *explain(Problems *list, const ScheduledBackup *d)
 {
         const Member *member = membership_find(list->core->members, d->node);
 
@@ -20,7 +20,7 @@ static const char *explain(Problems *list, const Duty *d)
         return problem_text(list, MSG(NODE_HAS_NOT_FINISHED_BACKUP, "node %s has not finished it yet"), d->node);
 }
 
-static void report_overdue(Problems *list, const Duty *d)
+static void report_overdue(Problems *list, const ScheduledBackup *d)
 {
         const Problem p = { "BACKUP_OVERDUE",
                             SEVERITY_WARNING,
@@ -54,20 +54,20 @@ static size_t check_job(Problems *list, const BackupJob *job)
         return job->error || job->doubts.n > 0;
 }
 
-static void check_jobs(Problems *list, const Survey *survey)
+static void check_jobs(Problems *list, const BackupPlan *plan)
 {
         const Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .object = "jobs.cfg",
                             .remedy = MSG(CORRECT_JOBS_FILE, "correct /etc/pve/jobs.cfg"),
                             .alarm = { JOB_ALARM, .is_shared = true } };
-        AUTO(freep) char *stray = strlist_join(&survey->stray, "; ");
+        AUTO(freep) char *stray = strlist_join(&plan->stray, "; ");
         size_t n = 0;
 
-        if (survey->stray.n > 0)
+        if (plan->stray.n > 0)
                 problem_add(list, &p,
                             MSG(JOBS_FILE_HAS_STRAY_LINES,
                                 "jobs.cfg has lines that belong to no job, and so no job prunes: %s"),
                             stray);
-        VEC_EACH (job, &survey->jobs) {
+        VEC_EACH (job, &plan->jobs) {
                 if (n == JOB_PROBLEMS_MAX) {
                         problem_add(list,
                                     &(Problem) { p.code, p.severity, .object = p.object,
@@ -80,7 +80,7 @@ static void check_jobs(Problems *list, const Survey *survey)
         }
 }
 
-static void report_secrets(Problems *list, const Duty *d)
+static void report_secrets(Problems *list, const ScheduledBackup *d)
 {
         const Problem p = { "BACKUP_NEEDS_SECRET", SEVERITY_WARNING, .object = d->name,
                             .remedy =
@@ -111,21 +111,21 @@ void problems_of_backups(Problems *list)
         GuestBackupModuleState *state = guest_backup_module_state(list->core);
         const Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .alarm = { JOB_ALARM, .is_of_node = true } };
 
-        if (!state->has_surveyed || state->survey_error) {
+        if (!state->has_plan || state->plan_error) {
                 problem_undecided(list, OVERDUE_ALARM, NULL);
                 problem_undecided(list, JOB_ALARM, NULL);
         }
-        if (state->survey_error && state->survey.has_jobs)
+        if (state->plan_error && state->plan.has_jobs)
                 problem_add(list, &p, MSG(CANNOT_RUN_BACKUP_JOBS, "this node can't run the backup jobs: %s"),
-                            state->survey_error);
-        survey_judge(&state->survey);
-        VEC_EACH (duty, &state->survey.duties) {
-                if (duty->state == DUTY_OVERDUE)
-                        report_overdue(list, duty);
-                if (duty->secrets)
-                        report_secrets(list, duty);
+                            state->plan_error);
+        backup_plan_judge(&state->plan);
+        VEC_EACH (scheduled, &state->plan.backups) {
+                if (scheduled->state == SCHEDULED_OVERDUE)
+                        report_overdue(list, scheduled);
+                if (scheduled->secrets)
+                        report_secrets(list, scheduled);
         }
-        check_jobs(list, &state->survey);
-        if (state->survey.orphans)
-                report_orphans(list, state->survey.orphans);
+        check_jobs(list, &state->plan);
+        if (state->plan.orphans)
+                report_orphans(list, state->plan.orphans);
 }

@@ -24,10 +24,10 @@
 
 /* --- one scheduled backup, which is a task of its own */
 
-/* It has copies of everything, because the survey is replaced while it runs. */
+/* It has copies of everything, because the plan is replaced while it runs. */
 typedef struct Attempt {
         Core *core;
-        Duty duty; /* only its identity */
+        ScheduledBackup scheduled; /* only its identity */
         char *excluded, *retention;
         bool may_prune;
         int64_t bwlimit;
@@ -44,14 +44,14 @@ static int list_own_backups(Job *j, Attempt *a, const char *volid, json_object *
         AUTO_JSON *rows = NULL;
 
         (void) guest_backup_name_parse(volid, &made);
-        TRY(job_backups_find(j, a->duty.storage, JSON_OBJECT(J_STRING("uuid", a->duty.uuid)), &rows, err));
+        TRY(job_backups_find(j, a->scheduled.storage, JSON_OBJECT(J_STRING("uuid", a->scheduled.uuid)), &rows, err));
         JSON_EACH (row, rows) {
-                AUTO(freep) char *id = xasprintf("%s:backup/%s", a->duty.storage, json_get_string(row, "file"));
+                AUTO(freep) char *id = xasprintf("%s:backup/%s", a->scheduled.storage, json_get_string(row, "file"));
                 const bool is_whole = json_get_bool(row, "whole", false);
                 GuestBackupName name = { 0 };
 
                 (void) guest_backup_name_parse(id, &name);
-                if (!str_eq(json_get_string(row, "job"), a->duty.job) || !str_eq(name.excluded, made.excluded))
+                if (!str_eq(json_get_string(row, "job"), a->scheduled.job) || !str_eq(name.excluded, made.excluded))
                         continue;
                 if (is_whole && str_eq(id, volid)) {
                         a->time = name.time;
@@ -68,12 +68,12 @@ static int list_own_backups(Job *j, Attempt *a, const char *volid, json_object *
 /* The job's text is judged twice, because it may have been changed during a long backup. */
 static bool still_may_prune(const Attempt *a)
 {
-        const Survey *survey = &guest_backup_module_state(a->core)->survey;
-        const BackupJob *job = backup_jobs_find(&survey->jobs, a->duty.job);
+        const BackupPlan *plan = &guest_backup_module_state(a->core)->plan;
+        const BackupJob *job = backup_jobs_find(&plan->jobs, a->scheduled.job);
 
         if (!a->may_prune || !job || job->error)
                 return false;
-        if (job->keeps_all || !survey_trusts_job(survey, job))
+        if (job->keeps_all || !backup_plan_trusts_job(plan, job))
                 return false;
         return str_eq(job->retention ?: "", a->retention ?: "");
 }
@@ -81,10 +81,12 @@ static bool still_may_prune(const Attempt *a)
 static int prune(Job *j, Attempt *a, const char *volid, struct storaged_error *err)
 {
         AUTO_JSON *own = json_array();
-        const PruneCall call = { .storage = a->duty.storage, .rule = a->retention, .backups = own, .is_part = true };
+        const PruneCall call = {
+                .storage = a->scheduled.storage, .rule = a->retention, .backups = own, .is_part = true
+        };
 
         TRY(list_own_backups(j, a, volid, own, err));
-        const StorageConfig *s = config_find(a->core->config, a->duty.storage);
+        const StorageConfig *s = config_find(a->core->config, a->scheduled.storage);
         if (!a->retention && !(s && storage_config_get(s, "prune-backups")))
                 return 0;
         if (still_may_prune(a))
@@ -96,15 +98,15 @@ static int prune(Job *j, Attempt *a, const char *volid, struct storaged_error *e
 static int run_attempt(Job *j, void *attempt, json_object **ret, struct storaged_error *err)
 {
         Attempt *a = attempt;
-        const BackupSpec spec = { .guest = a->duty.uuid,
-                                  .storage = a->duty.storage,
+        const BackupSpec spec = { .guest = a->scheduled.uuid,
+                                  .storage = a->scheduled.storage,
                                   .user = ROOT_USER,
                                   .excluded = a->excluded,
                                   .bwlimit = a->bwlimit,
-                                  .job = a->duty.job };
+                                  .job = a->scheduled.job };
 
         str_assign(&guest_backup_module_state(a->core)->scheduled_upid, job_get_upid(j));
-        job_log(j, "the job '%s' backs up this guest", a->duty.job);
+        job_log(j, "the job '%s' backs up this guest", a->scheduled.job);
         TRY(job_guest_backup(j, &spec, ret, err));
         return prune(j, a, json_object_get_string(*ret), err);
 }
@@ -125,30 +127,30 @@ static int run_and_note(Job *j, void *attempt, json_object **ret, struct storage
 static const BackgroundTask next_backup_background_task;
 
 /*
- * Runs when the attempt's job has ended, or could not begin. After a success the survey is still right, so that the
+ * Runs when the attempt's job has ended, or could not begin. After a success the plan is still right, so that the
  * next backup begins without one, whose cost grows with the number of guests.
  */
 static void end_attempt(void *attempt)
 {
         Attempt *a = attempt;
         GuestBackupModuleState *state = guest_backup_module_state(a->core);
-        Duty *duty = duties_find(&state->survey.duties, &a->duty);
+        ScheduledBackup *scheduled = scheduled_backups_find(&state->plan.backups, &a->scheduled);
 
-        if (duty)
-                duty_note_attempt(duty, a->result.code, a->result.text, now_usec());
+        if (scheduled)
+                scheduled_backup_note_attempt(scheduled, a->result.code, a->result.text, now_usec());
         state->has_scheduled_backup = false;
         free(TAKE(state->scheduled_upid));
-        const bool is_surveyed =
-                !state->survey_error && !background_task_is_running(a->core, &backup_scheduler_background_task);
-        if (duty && a->row && is_surveyed) {
-                duty_note_backup(duty, a->time, a->row);
-                survey_judge(&state->survey);
+        const bool is_plan_current =
+                !state->plan_error && !background_task_is_running(a->core, &backup_scheduler_background_task);
+        if (scheduled && a->row && is_plan_current) {
+                scheduled_backup_note_backup(scheduled, a->time, a->row);
+                backup_plan_judge(&state->plan);
                 background_task_schedule(a->core, &next_backup_background_task, 0);
         } else {
                 background_task_schedule(a->core, &backup_scheduler_background_task, 0);
         }
         json_object_put(a->row);
-        duty_deinit(&a->duty);
+        scheduled_backup_deinit(&a->scheduled);
         free(a->excluded);
         free(a->retention);
         free(a);
@@ -161,25 +163,25 @@ static void on_begun(void *userdata, const Reply *reply, const struct storaged_e
                 log_warning("can't begin a scheduled backup: %s", err->text);
 }
 
-static void begin_attempt(Core *c, const Duty *d)
+static void begin_attempt(Core *c, const ScheduledBackup *d)
 {
         GuestBackupModuleState *state = guest_backup_module_state(c);
-        const BackupJob *job = backup_jobs_find(&state->survey.jobs, d->job);
+        const BackupJob *job = backup_jobs_find(&state->plan.jobs, d->job);
         Attempt *a = xcalloc(1, sizeof(*a));
 
         *a = (Attempt) { .core = c,
-                         .duty = { xstrdup(d->job), xstrdup(d->storage), xstrdup(d->uuid), xstrdup(d->name) },
+                         .scheduled = { xstrdup(d->job), xstrdup(d->storage), xstrdup(d->uuid), xstrdup(d->name) },
                          .excluded = backup_job_list_excluded_disks(job, d->name, d->uuid),
                          .retention = xstrdup(job->retention),
-                         .may_prune = survey_trusts_job(&state->survey, job),
+                         .may_prune = backup_plan_trusts_job(&state->plan, job),
                          .bwlimit = job->bwlimit,
                          .result = STORAGED_ERROR_INIT };
         (void) error_set(&a->result, -EAGAIN, MSG(BACKUP_TASK_NOT_BEGUN, "its task could not begin"));
         state->has_scheduled_backup = true;
         job_begin(c,
                   &(JobSpec) { .name = "qmbackup",
-                               .id = a->duty.name,
-                               .storage = a->duty.storage,
+                               .id = a->scheduled.name,
+                               .storage = a->scheduled.storage,
                                .has_task = true,
                                .run = run_and_note,
                                .data = a,
@@ -189,8 +191,8 @@ static void begin_attempt(Core *c, const Duty *d)
 
 /* --- choosing the next guest */
 
-/* Returns when the duty may be attempted, on the monotonic clock, or UINT64_MAX if it is not for this node now. */
-static uint64_t get_earliest_attempt(Core *c, const Duty *d)
+/* Returns when the backup may be attempted, on the monotonic clock, or UINT64_MAX if it is not for this node now. */
+static uint64_t get_earliest_attempt(Core *c, const ScheduledBackup *d)
 {
         if (d->due_since == CALENDAR_NEVER || !str_eq(d->node, c->node) ||
             migration_get_role(c, d->name) != MIGRATION_NONE)
@@ -199,7 +201,7 @@ static uint64_t get_earliest_attempt(Core *c, const Duty *d)
 }
 
 /* A guest that has failed less often goes first, so that a slow failure can't starve the others. */
-static bool is_more_urgent(const Duty *a, const Duty *b)
+static bool is_more_urgent(const ScheduledBackup *a, const ScheduledBackup *b)
 {
         return a->n_failures != b->n_failures ? a->n_failures < b->n_failures : a->due_since < b->due_since;
 }
@@ -207,15 +209,15 @@ static bool is_more_urgent(const Duty *a, const Duty *b)
 static void begin_next(Core *c)
 {
         const uint64_t now = now_usec();
-        const Duty *next = NULL;
+        const ScheduledBackup *next = NULL;
 
-        VEC_EACH (duty, &guest_backup_module_state(c)->survey.duties) {
-                const uint64_t earliest = get_earliest_attempt(c, duty);
+        VEC_EACH (scheduled, &guest_backup_module_state(c)->plan.backups) {
+                const uint64_t earliest = get_earliest_attempt(c, scheduled);
 
                 if (earliest > now && earliest != UINT64_MAX)
                         background_task_schedule(c, &backup_scheduler_background_task, earliest - now);
-                if (earliest <= now && (!next || is_more_urgent(duty, next)))
-                        next = duty;
+                if (earliest <= now && (!next || is_more_urgent(scheduled, next)))
+                        next = scheduled;
         }
         if (next)
                 begin_attempt(c, next);
@@ -244,15 +246,15 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         GuestBackupModuleState *state = guest_backup_module_state(c);
-        /* A backup that ends during the survey may be missing in it. Its end causes another round. */
+        /* A backup that ends while the plan is updated may be missing in it. Its end causes another round. */
         const bool was_idle = !state->has_scheduled_backup;
-        int r = job_survey_update(j, &state->survey, err);
+        int r = job_backup_plan_update(j, &state->plan, err);
 
         (void) data;
-        str_assign(&state->survey_error, r < 0 ? err->text : NULL);
-        state->has_surveyed = true;
+        str_assign(&state->plan_error, r < 0 ? err->text : NULL);
+        state->has_plan = true;
         TRY(r);
-        if (!state->survey.has_jobs)
+        if (!state->plan.has_jobs)
                 return 0;
         background_task_schedule(c, &backup_scheduler_background_task,
                                  MINUTE_USEC - clock_usec(CLOCK_REALTIME) % MINUTE_USEC + DELAY_USEC);
@@ -265,10 +267,10 @@ static bool is_about_jobs(const Core *c, const BackgroundEvent *e)
 {
         if (e->trigger == WAKE_ON_READY || e->trigger == WAKE_ON_FILE)
                 return true;
-        /* A backup of this node reports itself and what it prunes. The next minute's survey finds any other change. */
+        /* A backup of this node reports itself and what it prunes. The next minute's round finds any other change. */
         if (e->trigger == WAKE_ON_VOLUME && guest_backup_module_state(c)->has_scheduled_backup)
                 return false;
-        VEC_EACH (job, &guest_backup_module_state(c)->survey.jobs)
+        VEC_EACH (job, &guest_backup_module_state(c)->plan.jobs)
                 if (e->trigger != WAKE_ON_VOLUME ||
                     (str_eq(e->storage, job->storage) && str_skip(e->volname ?: "", "backup/")))
                         return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Runs the backup jobs. Each node surveys them once a minute, and backs up those of its own guests that are due, one at
+ * Runs the backup jobs. Each node checks them once a minute, and backs up those of its own guests that are due, one at
  * a time. There is no leader.
  */
 #include "core/job/background-task.h"

@@ -177,7 +177,7 @@ class Jobs(WithBackups, DaemonTest):
         self.wait_backed_up(0)
         [first] = self.backups()
         self.file_of(first, "vdb.qcow2").unlink()
-        self.d.pvesm("backup-job", "set", "night", "--comment", "begins a survey")
+        self.d.pvesm("backup-job", "set", "night", "--comment", "updates the plan")
         self.wait_backed_up(1)
         self.assertEqual(len(self.backups()), 2)
 

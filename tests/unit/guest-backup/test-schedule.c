@@ -11,8 +11,8 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
-#include "modules/guest-backup/duty.h"
 #include "modules/guest-backup/job-config.h"
+#include "modules/guest-backup/scheduled-backup.h"
 #include "wire/json-literal.h"
 
 #define HOUR 3600
@@ -101,45 +101,47 @@ static void a_change_of_summer_time_leaves_one_run_a_day(void **state)
         }
 }
 
-static enum duty_state judge(Duty *d, const char *now)
+static enum scheduled_backup_state judge(ScheduledBackup *d, const char *now)
 {
         const Calendar c = calendar("02:00 UTC");
 
-        duty_judge(d, &c, 6 * HOUR, utc(now));
+        scheduled_backup_judge(d, &c, 6 * HOUR, utc(now));
         return d->state;
 }
 
 static void a_backup_is_due_after_its_time_and_overdue_after_the_grace(void **state)
 {
-        Duty d = { .is_listed = true, .newest = utc("2027-01-03 02:00"), .watched_since = utc("2027-01-04 07:00") };
+        ScheduledBackup d = { .is_listed = true,
+                              .newest = utc("2027-01-03 02:00"),
+                              .watched_since = utc("2027-01-04 07:00") };
 
         (void) state;
-        assert_int_equal(judge(&d, "2027-01-04 01:59"), DUTY_CURRENT);
-        assert_int_equal(judge(&d, "2027-01-04 02:00"), DUTY_DUE);
-        assert_int_equal(judge(&d, "2027-01-04 08:00"), DUTY_OVERDUE);
+        assert_int_equal(judge(&d, "2027-01-04 01:59"), SCHEDULED_CURRENT);
+        assert_int_equal(judge(&d, "2027-01-04 02:00"), SCHEDULED_DUE);
+        assert_int_equal(judge(&d, "2027-01-04 08:00"), SCHEDULED_OVERDUE);
         d.newest = 0;
-        assert_int_equal(judge(&d, "2027-01-04 08:00"), DUTY_DUE);
-        assert_int_equal(judge(&d, "2027-01-04 13:00"), DUTY_OVERDUE);
+        assert_int_equal(judge(&d, "2027-01-04 08:00"), SCHEDULED_DUE);
+        assert_int_equal(judge(&d, "2027-01-04 13:00"), SCHEDULED_OVERDUE);
         d.is_listed = false;
-        assert_int_equal(judge(&d, "2027-01-04 13:00"), DUTY_UNKNOWN);
-        assert_int_equal(judge(&d, "2027-01-05 08:00"), DUTY_OVERDUE);
+        assert_int_equal(judge(&d, "2027-01-04 13:00"), SCHEDULED_UNKNOWN);
+        assert_int_equal(judge(&d, "2027-01-05 08:00"), SCHEDULED_OVERDUE);
 }
 
 static void only_a_failure_makes_a_backup_overdue_at_once(void **state)
 {
-        AUTO(duty_deinit) Duty d = { .is_listed = true, .newest = utc("2027-01-03 02:00") };
+        AUTO(scheduled_backup_deinit) ScheduledBackup d = { .is_listed = true, .newest = utc("2027-01-03 02:00") };
 
         (void) state;
-        duty_note_attempt(&d, -EBUSY, "busy", 0);
-        assert_int_equal(judge(&d, "2027-01-04 02:01"), DUTY_DUE);
-        duty_note_attempt(&d, -ENOSPC, "full", 0);
-        assert_int_equal(judge(&d, "2027-01-04 02:01"), DUTY_OVERDUE);
+        scheduled_backup_note_attempt(&d, -EBUSY, "busy", 0);
+        assert_int_equal(judge(&d, "2027-01-04 02:01"), SCHEDULED_DUE);
+        scheduled_backup_note_attempt(&d, -ENOSPC, "full", 0);
+        assert_int_equal(judge(&d, "2027-01-04 02:01"), SCHEDULED_OVERDUE);
         assert_int_equal(d.not_before_usec, 300 * USEC_PER_SEC);
         for (int i = 0; i < 100; i++)
-                duty_note_attempt(&d, -ENOSPC, "full", 0);
+                scheduled_backup_note_attempt(&d, -ENOSPC, "full", 0);
         assert_int_equal(d.not_before_usec, HOUR * USEC_PER_SEC);
         d.newest = utc("2027-01-04 02:02");
-        assert_int_equal(judge(&d, "2027-01-04 02:03"), DUTY_CURRENT);
+        assert_int_equal(judge(&d, "2027-01-04 02:03"), SCHEDULED_CURRENT);
         assert_null(d.reason);
 }
 

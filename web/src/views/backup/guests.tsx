@@ -16,19 +16,19 @@ import { Ago } from '../../parts/time';
 import { POLLED, useStorageNames } from './queries';
 import { t } from './texts';
 
-type Duty = Schema<'BackupDuty'>;
+type ScheduledBackup = Schema<'BackupDuty'>;
 /** A guest has one row for each of its jobs, or one row without a job. */
-type Row = Pick<Duty, 'guest' | 'uuid' | 'node'> & Partial<Duty>;
+type Row = Pick<ScheduledBackup, 'guest' | 'uuid' | 'node'> & Partial<ScheduledBackup>;
 
 const STATES = { current: 'ok', due: 'pending', overdue: 'warning', unknown: 'off' } as const;
 
 function useRows() {
-  const duties = useApi<Duty[]>('/cluster/backup-info/guests', {}, POLLED);
+  const scheduled = useApi<ScheduledBackup[]>('/cluster/backup-info/guests', {}, POLLED);
   const others = useApi<Schema<'GuestWithoutJob'>[]>('/cluster/backup-info/not-backed-up', {}, POLLED);
   const withoutJob = others.data?.map(({ name, uuid, node }): Row => ({ guest: name, uuid, node }));
   return {
-    data: withoutJob && duties.data && [...duties.data, ...withoutJob],
-    error: duties.error ?? others.error,
+    data: withoutJob && scheduled.data && [...scheduled.data, ...withoutJob],
+    error: scheduled.error ?? others.error,
   };
 }
 

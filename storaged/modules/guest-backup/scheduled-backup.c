@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/guest-backup/duty.h"
+#include "modules/guest-backup/scheduled-backup.h"
 
 #include <sys/param.h>
 
@@ -14,7 +14,7 @@
 #define FAILURE_PAUSE_USEC (300 * USEC_PER_SEC)
 #define FAILURE_PAUSE_MAX_USEC (3600 * USEC_PER_SEC)
 
-void duty_deinit(Duty *d)
+void scheduled_backup_deinit(ScheduledBackup *d)
 {
         free(d->job);
         free(d->storage);
@@ -26,16 +26,16 @@ void duty_deinit(Duty *d)
         free(d->secrets);
 }
 
-void duties_deinit(Duties *duties)
+void scheduled_backups_deinit(ScheduledBackups *backups)
 {
-        VEC_EACH (duty, duties)
-                duty_deinit(duty);
-        VEC_DEINIT(duties);
+        VEC_EACH (scheduled, backups)
+                scheduled_backup_deinit(scheduled);
+        VEC_DEINIT(backups);
 }
 
-static int compare_duties(const void *a, const void *b)
+static int compare_scheduled(const void *a, const void *b)
 {
-        const Duty *x = a, *y = b;
+        const ScheduledBackup *x = a, *y = b;
         int order = strcmp(x->job, y->job);
 
         if (order == 0)
@@ -43,19 +43,20 @@ static int compare_duties(const void *a, const void *b)
         return order != 0 ? order : strcmp(x->uuid, y->uuid);
 }
 
-void duties_sort(Duties *duties)
+void scheduled_backups_sort(ScheduledBackups *backups)
 {
-        if (duties->n > 0)
-                qsort(duties->items, duties->n, sizeof(Duty), compare_duties);
+        if (backups->n > 0)
+                qsort(backups->items, backups->n, sizeof(ScheduledBackup), compare_scheduled);
 }
 
-Duty *duties_find(const Duties *duties, const Duty *key)
+ScheduledBackup *scheduled_backups_find(const ScheduledBackups *backups, const ScheduledBackup *key)
 {
-        return duties->n > 0 ? bsearch(key, duties->items, duties->n, sizeof(Duty), compare_duties) : NULL;
+        return backups->n > 0 ? bsearch(key, backups->items, backups->n, sizeof(ScheduledBackup), compare_scheduled)
+                              : NULL;
 }
 
 /* Returns the time at which the next backup becomes due, which may be in the past. */
-static int64_t find_due_time(const Duty *d, const Calendar *schedule)
+static int64_t find_due_time(const ScheduledBackup *d, const Calendar *schedule)
 {
         /* Without a list, it is only certain that the times scheduled since then were not served by this node. */
         if (!d->is_listed)
@@ -66,22 +67,22 @@ static int64_t find_due_time(const Duty *d, const Calendar *schedule)
         return MAX(calendar_next(schedule, 0), d->watched_since);
 }
 
-void duty_judge(Duty *d, const Calendar *schedule, int64_t grace_s, int64_t now)
+void scheduled_backup_judge(ScheduledBackup *d, const Calendar *schedule, int64_t grace_s, int64_t now)
 {
         const int64_t due = find_due_time(d, schedule);
 
         if (due > now) {
-                d->state = d->is_listed ? DUTY_CURRENT : DUTY_UNKNOWN;
+                d->state = d->is_listed ? SCHEDULED_CURRENT : SCHEDULED_UNKNOWN;
                 d->due_since = CALENDAR_NEVER;
                 d->n_failures = 0;
                 free(TAKE(d->reason));
                 return;
         }
         d->due_since = due;
-        d->state = d->n_failures > 0 || now - due >= grace_s ? DUTY_OVERDUE : DUTY_DUE;
+        d->state = d->n_failures > 0 || now - due >= grace_s ? SCHEDULED_OVERDUE : SCHEDULED_DUE;
 }
 
-void duty_note_backup(Duty *d, int64_t time, json_object *row)
+void scheduled_backup_note_backup(ScheduledBackup *d, int64_t time, json_object *row)
 {
         AUTO(strlist_deinit) StrList secrets = STRLIST_INIT;
 
@@ -93,7 +94,7 @@ void duty_note_backup(Duty *d, int64_t time, json_object *row)
         d->secrets = secrets.n > 0 ? strlist_join(&secrets, ", ") : NULL;
 }
 
-void duty_note_attempt(Duty *d, int code, const char *reason, uint64_t now_usec)
+void scheduled_backup_note_attempt(ScheduledBackup *d, int code, const char *reason, uint64_t now_usec)
 {
         uint64_t pause_usec = SUCCESS_PAUSE_USEC;
 
@@ -109,11 +110,12 @@ void duty_note_attempt(Duty *d, int code, const char *reason, uint64_t now_usec)
         d->not_before_usec = now_usec + pause_usec;
 }
 
-json_object *duty_to_json(const Duty *d)
+json_object *scheduled_backup_to_json(const ScheduledBackup *d)
 {
-        static const char *const states[] = {
-                [DUTY_UNKNOWN] = "unknown", [DUTY_CURRENT] = "current", [DUTY_DUE] = "due", [DUTY_OVERDUE] = "overdue"
-        };
+        static const char *const states[] = { [SCHEDULED_UNKNOWN] = "unknown",
+                                              [SCHEDULED_CURRENT] = "current",
+                                              [SCHEDULED_DUE] = "due",
+                                              [SCHEDULED_OVERDUE] = "overdue" };
 
         return JSON_OBJECT(J_STRING("guest", d->name), J_STRING("uuid", d->uuid), J_STRING("node", d->node),
                            J_STRING("job", d->job), J_STRING("storage", d->storage),

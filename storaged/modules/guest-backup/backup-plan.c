@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/guest-backup/survey.h"
+#include "modules/guest-backup/backup-plan.h"
 
 #include "base/alloc.h"
 #include "base/try.h"
@@ -15,10 +15,10 @@
 
 const ClusterFileType backup_jobs_file = { .name = "jobs.cfg", .lock = "file-jobs_cfg" };
 
-void survey_deinit(Survey *s)
+void backup_plan_deinit(BackupPlan *s)
 {
         backup_jobs_deinit(&s->jobs);
-        duties_deinit(&s->duties);
+        scheduled_backups_deinit(&s->backups);
         strlist_deinit(&s->stray);
         json_object_put(TAKE(s->orphans));
 }
@@ -43,7 +43,7 @@ int job_backup_jobs_read(Job *j, BackupJobs *ret, StrList *stray, struct storage
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "jobs.cfg", strerror(-r)) : 0;
 }
 
-int job_survey_list_guests(Job *j, Inventory *ret, struct storaged_error *err)
+int job_backup_plan_list_guests(Job *j, Inventory *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         char file[DEFINITION_PATH_SIZE];
@@ -86,7 +86,7 @@ static json_object *list_wanted(const BackupJobs *jobs, const Inventory *guests,
 
 /* Notes the backups of a guest that was deleted and made again. No job prunes them, and they pass for the new guest's.
  */
-static void note_orphan(Survey *next, const Inventory *guests, const char *storage, json_object *row,
+static void note_orphan(BackupPlan *next, const Inventory *guests, const char *storage, json_object *row,
                         const GuestBackupName *name)
 {
         AUTO(freep) char *volid = xasprintf("%s:backup/%s", storage, json_get_string(row, "file"));
@@ -98,7 +98,7 @@ static void note_orphan(Survey *next, const Inventory *guests, const char *stora
 }
 
 /* Returns {UUID: its whole backups, the newest first}, or NULL if this node can't list the storage. */
-static json_object *list_newest(Job *j, Survey *next, const Inventory *guests, const char *storage)
+static json_object *list_newest(Job *j, BackupPlan *next, const Inventory *guests, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next attempt of a backup reports the cause */
         AUTO_JSON *rows = NULL;
@@ -120,13 +120,13 @@ static json_object *list_newest(Job *j, Survey *next, const Inventory *guests, c
         return newest;
 }
 
-/* --- turning them into duties; these functions don't wait */
+/* --- turning them into scheduled backups; these functions don't wait */
 
-/* Takes over what the earlier survey knew. A change of the job may be the cure for a failure, so it ends the pause. */
-static void remember(Duty *d, const BackupJob *job, const Survey *earlier)
+/* Takes over what the earlier plan knew. A change of the job may be the cure for a failure, so it ends the pause. */
+static void remember(ScheduledBackup *d, const BackupJob *job, const BackupPlan *earlier)
 {
         const BackupJob *old_job = backup_jobs_find(&earlier->jobs, job->id);
-        const Duty *old = duties_find(&earlier->duties, d);
+        const ScheduledBackup *old = scheduled_backups_find(&earlier->backups, d);
 
         if (!old)
                 return;
@@ -147,7 +147,7 @@ static void remember(Duty *d, const BackupJob *job, const Survey *earlier)
  * Finds the job's newest backup of the guest that leaves out no more disks than the job does. A backup of 0.6.0 names
  * no job, and counts for all of them.
  */
-static void find_newest(const BackupJob *job, Duty *d, json_object *newest)
+static void find_newest(const BackupJob *job, ScheduledBackup *d, json_object *newest)
 {
         AUTO(exclusion_deinit) Exclusion exclusion = { 0 };
 
@@ -159,13 +159,13 @@ static void find_newest(const BackupJob *job, Duty *d, json_object *newest)
                 (void) guest_backup_name_parse(json_get_string(row, "file"), &name);
                 if (str_eq(json_get_string(row, "job") ?: job->id, job->id) &&
                     exclusion_covers(&exclusion, name.excluded)) {
-                        duty_note_backup(d, name.time, row);
+                        scheduled_backup_note_backup(d, name.time, row);
                         return;
                 }
         }
 }
 
-static void apply_listing(const Core *c, const BackupJob *job, Duty *d, json_object *newest)
+static void apply_listing(const Core *c, const BackupJob *job, ScheduledBackup *d, json_object *newest)
 {
         const StorageConfig *s = config_find(c->config, d->storage);
         const Member *member = membership_find(c->members, d->node);
@@ -182,49 +182,49 @@ static void apply_listing(const Core *c, const BackupJob *job, Duty *d, json_obj
         }
 }
 
-static void add_duties(const Core *c, const BackupJob *job, const Inventory *guests, json_object *newest,
-                       const Survey *earlier, Duties *duties)
+static void add_scheduled(const Core *c, const BackupJob *job, const Inventory *guests, json_object *newest,
+                          const BackupPlan *earlier, ScheduledBackups *backups)
 {
         AUTO_JSON *seen = json_empty_object(); /* a guest may be defined on two nodes */
 
         INVENTORY_EACH (g, guests) {
                 const bool is_new = g->uuid && g->name && !json_get(seen, g->uuid);
-                Duty duty;
+                ScheduledBackup scheduled;
 
                 if (!is_new || !backup_job_selects(job, g->name, g->uuid, g->node))
                         continue;
                 JSON_SET(seen, J_BOOLEAN(g->uuid, true));
-                duty = (Duty) { .job = xstrdup(job->id),
-                                .storage = xstrdup(job->storage),
-                                .uuid = xstrdup(g->uuid),
-                                .name = xstrdup(g->name),
-                                .node = xstrdup(g->node),
-                                .watched_since = get_time() };
-                remember(&duty, job, earlier);
-                apply_listing(c, job, &duty, newest);
-                VEC_APPEND(duties, duty);
+                scheduled = (ScheduledBackup) { .job = xstrdup(job->id),
+                                                .storage = xstrdup(job->storage),
+                                                .uuid = xstrdup(g->uuid),
+                                                .name = xstrdup(g->name),
+                                                .node = xstrdup(g->node),
+                                                .watched_since = get_time() };
+                remember(&scheduled, job, earlier);
+                apply_listing(c, job, &scheduled, newest);
+                VEC_APPEND(backups, scheduled);
         }
 }
 
-void survey_judge(Survey *survey)
+void backup_plan_judge(BackupPlan *plan)
 {
-        VEC_EACH (duty, &survey->duties) {
-                const BackupJob *job = backup_jobs_find(&survey->jobs, duty->job);
+        VEC_EACH (scheduled, &plan->backups) {
+                const BackupJob *job = backup_jobs_find(&plan->jobs, scheduled->job);
 
-                duty_judge(duty, &job->calendar, job->grace_s, get_time());
+                scheduled_backup_judge(scheduled, &job->calendar, job->grace_s, get_time());
         }
 }
 
-int job_survey_update(Job *j, Survey *survey, struct storaged_error *err)
+int job_backup_plan_update(Job *j, BackupPlan *plan, struct storaged_error *err)
 {
         AUTO_JSON *listings = json_empty_object(); /* the result of list_newest() for each storage */
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO(survey_deinit) Survey next = { .orphans = json_empty_object() };
+        AUTO(backup_plan_deinit) BackupPlan next = { .orphans = json_empty_object() };
 
         TRY(job_backup_jobs_read(j, &next.jobs, &next.stray, err));
-        survey->has_jobs = next.has_jobs = next.jobs.n > 0;
+        plan->has_jobs = next.has_jobs = next.jobs.n > 0;
         if (next.has_jobs) {
-                TRY(job_survey_list_guests(j, &guests, err));
+                TRY(job_backup_plan_list_guests(j, &guests, err));
                 TRY(job_findings_check_exclusions(j, &next.jobs, &guests, err));
         }
         VEC_EACH (job, &next.jobs)
@@ -236,16 +236,17 @@ int job_survey_update(Job *j, Survey *survey, struct storaged_error *err)
                                     0);
         TRY(job_check_stop(j, err));
         VEC_EACH (job, &next.jobs)
-                add_duties(job_get_core(j), job, &guests, json_get(listings, job->storage ?: ""), survey, &next.duties);
-        duties_sort(&next.duties);
-        survey_judge(&next);
-        survey_deinit(survey);
-        *survey = next;
-        next = (Survey) { 0 };
+                add_scheduled(job_get_core(j), job, &guests, json_get(listings, job->storage ?: ""), plan,
+                              &next.backups);
+        scheduled_backups_sort(&next.backups);
+        backup_plan_judge(&next);
+        backup_plan_deinit(plan);
+        *plan = next;
+        next = (BackupPlan) { 0 };
         return 0;
 }
 
-bool survey_trusts_job(const Survey *survey, const BackupJob *job)
+bool backup_plan_trusts_job(const BackupPlan *plan, const BackupJob *job)
 {
-        return survey->stray.n == 0 && job->doubts.n == 0;
+        return plan->stray.n == 0 && job->doubts.n == 0;
 }
