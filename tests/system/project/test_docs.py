@@ -11,7 +11,7 @@ from tests.lib.base.harness import REPO, main
 MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
 READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}
 ARCHITECTURE = "docs/internals/architecture.md"
-PAGES = sorted(["README.md", *READMES.values(), *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
+PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", *READMES.values(), *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
 TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
 TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
 
