@@ -63,3 +63,4 @@ endif
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/reference docs/reference/*.md
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/internals docs/internals/*.md
+	$(foreach p,$(BUILT_PAGES:$(B)/docs/%=%),install -m 0644 $(B)/docs/$(p) $(DESTDIR)$(prefix)/share/doc/storaged/$(p) &&) true

@@ -25,9 +25,9 @@ $(WEB_MODULES): web/package-lock.json
 	$(Q)cmp -s $< $@ || (cd web && npm ci >&2)
 	$(Q)cp $< $@
 
-$(WEB)/index.html: $(WEB_SOURCES) $(WEB_MODULES)
+$(WEB)/index.html: $(WEB_SOURCES) $(BUILT_PAGES) $(WEB_MODULES)
 	$(if $(Q),@echo "  VITE    $(WEB)" >&2)
-	$(Q)cd web && node_modules/.bin/vite build --logLevel warn >&2
+	$(Q)cd web && BUILT_DOCS=$(B)/docs node_modules/.bin/vite build --logLevel warn >&2
 
 $(WEB_TYPES): $(B)/openapi.json $(WEB_MODULES)
 	$(Q)web/node_modules/.bin/openapi-typescript $< > $@

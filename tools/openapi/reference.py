@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Prints a page with a new reference below its marker: reference.py OPENAPI_JSON PAGE."""
+"""Prints a page, and after it the reference of all routes and types: reference.py OPENAPI_JSON PAGE."""
 import itertools
 import json
 import sys
@@ -9,7 +9,6 @@ from pathlib import Path
 
 from notation import BASE_TYPES, REF, Schema
 
-MARKER = "<!-- The rest of this page is generated: make api-docs -->\n"
 TITLES = {"about": "The API itself", "san": "SAN"}
 
 
@@ -80,8 +79,8 @@ def blocks(document: Schema) -> Iterator[str]:
 
 
 def main(document: str, page: str) -> None:
-    prose = Path(page).read_text(encoding="utf-8").partition(MARKER)[0]
-    print(prose + MARKER + "\n" + "\n\n".join(blocks(json.loads(Path(document).read_bytes()))))
+    prose = Path(page).read_text(encoding="utf-8")
+    print(prose + "\n" + "\n\n".join(blocks(json.loads(Path(document).read_bytes()))))
 
 
 if __name__ == "__main__":

@@ -1,9 +1,14 @@
 import { Marked } from 'marked';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Plugin } from 'vite';
 
 const DOCS = '../docs';
+/** The build completes some pages (docs/docs.mk). */
+const BUILT_DOCS = `../${process.env.BUILT_DOCS ?? 'build/docs'}`;
+
+const read = (file: string) =>
+  readFileSync(join(existsSync(join(BUILT_DOCS, file)) ? BUILT_DOCS : DOCS, file), 'utf8');
 
 const escaped = (text: string) => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 
@@ -58,7 +63,7 @@ export const manual = (): Plugin => ({
       emit(file.replace('.md', '.html'), page(title, marked.parse(text, { async: false })));
       return `* [${title}](${file})`;
     };
-    const entries = files.map((file) => write(file, readFileSync(`${DOCS}/${file}`, 'utf8')));
+    const entries = files.map((file) => write(file, read(file)));
     write('index.md', `# Contents\n\n${entries.join('\n')}`);
     emit('manual.css', readFileSync('tools/manual.css', 'utf8'));
   },

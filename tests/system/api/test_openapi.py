@@ -6,7 +6,7 @@ import json
 import os
 import pathlib
 import random
-import sys
+import re
 import unittest
 
 from tests.lib.api import notation, openapi
@@ -31,10 +31,9 @@ class Document(DaemonTest):
     def test_every_route_has_a_described_answer(self):
         self.assertEqual(set(openapi.routes()), set(notation.read(ANSWERS).routes), "the route tables, and the *.answers files")
 
-    def test_reference_is_up_to_date(self):
-        page = pathlib.Path(REPO, "docs/api.md")
-        fresh = run(sys.executable, f"{REPO}/tools/openapi/reference.py", openapi.DOCUMENT, page).out
-        self.assertTrue(fresh == page.read_text(encoding="utf-8"), "run `make api-docs`")
+    def test_the_built_manual_has_every_route(self):
+        page = pathlib.Path(BUILD, "docs/api.md").read_text(encoding="utf-8")
+        self.assertCountEqual(re.findall(r"^### `(.+)`$", page, re.M), openapi.routes())
 
     def test_it_needs_no_daemon(self):
         status, body = run(f"{BUILD}/storaged", "--root", self.root, "--once", "GET", "/openapi.json").out.split("\n", 1)

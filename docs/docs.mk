@@ -1,0 +1,28 @@
+# The OpenAPI document (decision 0050), and the pages of the manual that the build completes.
+BUILT_PAGES := $(B)/docs/api.md $(B)/docs/internals/records.md
+
+all: $(B)/openapi.json $(B)/record-kinds $(BUILT_PAGES)
+
+$(B)/openapi.json: $(B)/storaged $(wildcard storaged/api/routes/*.answers storaged/modules/*/*.answers tools/openapi/*.py)
+	$(if $(Q),@echo "  GEN     $@")
+	$(Q)python3 -B tools/openapi/document.py $< storaged $(VERSION) > $@
+
+# The manual and the tests learn the kinds of record from this program.
+$(B)/record-kinds: tools/record-kinds.c $(B)/libstoraged.a
+	$(link) $(CPPFLAGS_OURS) -Istoraged $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $^ $(LIBS_STORAGED)
+
+# A page is replaced only if its text changes. Otherwise each edit of the daemon would build the web interface again.
+define write_page
+	$(Q)mkdir -p $(@D)
+	$(if $(Q),@echo "  GEN     $(@:.stamp=.md)")
+	$(Q)$(1) > $@
+	$(Q)cmp -s $@ $(@:.stamp=.md) || cp $@ $(@:.stamp=.md)
+endef
+
+$(B)/docs/api.stamp: $(B)/openapi.json docs/api.md
+	$(call write_page,python3 -B tools/openapi/reference.py $^)
+
+$(B)/docs/internals/records.stamp: $(B)/record-kinds docs/internals/records.md tools/records-docs
+	$(call write_page,tools/records-docs $(B))
+
+$(BUILT_PAGES): %.md: %.stamp ;
