@@ -33,7 +33,7 @@ class Document(DaemonTest):
 
     def test_the_built_manual_has_every_route(self):
         page = pathlib.Path(BUILD, "docs/api.md").read_text(encoding="utf-8")
-        self.assertCountEqual(re.findall(r"^### `(.+)`$", page, re.M), openapi.routes())
+        self.assertCountEqual(re.findall(r"^### `(\w+) (.+)`$", page, re.M), list(openapi.routes()))
 
     def test_it_needs_no_daemon(self):
         status, body = run(f"{BUILD}/storaged", "--root", self.root, "--once", "GET", "/openapi.json").out.split("\n", 1)
