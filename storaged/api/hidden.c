@@ -233,6 +233,7 @@ static bool names_hidden(View v, const char *text)
                         continue;
                 if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
                         return true;
+                /* The doctor of 0.6.0 names the guest of these alarms only in their ids. Later alarms have "guest". */
                 if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused", "guest-frozen", "guest-data") &&
                     names_hidden_resource(v.request, volname))
                         return true;
@@ -317,6 +318,22 @@ static void drop_null_messages(json_object *o)
                         json_object_object_del(o, key);
 }
 
+/* Whether the object is a problem or an alarm. */
+static bool is_problem(json_object *o)
+{
+        return json_get_string(o, "code") && json_get(o, "severity");
+}
+
+/* Nodes of 0.6.0 name a problem's guest only as its "object". */
+static bool concerns_hidden_guest(const Request *r, json_object *problem)
+{
+        const char *guest = json_get_string(problem, "guest");
+
+        if (!guest && str_skip(json_get_string(problem, "code"), "GUEST_"))
+                guest = json_get_string(problem, "object");
+        return guest && is_hidden_guest(r, guest);
+}
+
 static bool prune_object(View v, json_object *o)
 {
         const char *volid = row_get_volid(o), *volname = NULL;
@@ -334,10 +351,13 @@ static bool prune_object(View v, json_object *o)
                         json_object_object_del(o, "base");
                 return false;
         }
+        if (is_problem(o) && concerns_hidden_guest(v.request, o))
+                return true;
         if (volid && volid_split(volid, storage, &volname, NULL) >= 0) {
                 if (is_hidden_volume(v.request, storage, volname))
                         return true;
-                is_kept = v.sees_disks = true;
+                if (!is_problem(o)) /* a problem's text may name other volumes, too */
+                        is_kept = v.sees_disks = true;
         }
         if (json_get(o, "pstart") && upid_parse(json_get_string(o, "upid") ?: "", &upid) >= 0) {
                 is_kept = id_belongs_to(upid.user, v.request->user);
@@ -351,9 +371,6 @@ static bool prune_object(View v, json_object *o)
                         return true;
                 v.sees_disks |= json_get(o, "object") && !prune(v, "object", json_get(o, "object"));
         }
-        if (str_skip(json_get_string(o, "code") ?: "", "GUEST_") && json_get_string(o, "object") &&
-            is_hidden_guest(v.request, json_get_string(o, "object")))
-                return true;
         /*
          * If a hidden storage uses the LUN, also remove the LUN's "holders" (the devices on top of it) and "mounts",
          * because they would reveal that storage's volumes.

@@ -168,15 +168,25 @@ static json_object *hide_names(json_object *row)
         return problem_to_json(&p, json_get_string(row, "node"));
 }
 
+/* Whether the problem's text names a guest, a volume or another storage. */
+static bool has_private_names(const Request *r, json_object *row)
+{
+        const char *code = json_get_string(row, "code") ?: "", *volid = json_get_string(row, "volume");
+
+        if (json_get(row, "guest") || (volid && !volid_is_visible(r, volid)))
+                return true;
+        /* These name several objects, or come from a node of 0.6.0, which sends neither "guest" nor "volume". */
+        return str_skip(code, "THIN_DISK_") || str_skip(code, "GUEST_") || str_eq(code, "FENCE_INCOMPLETE");
+}
+
 json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor)
 {
         AUTO_JSON *shown = filter(r, rows, is_auditor ? shows_problem : shows_common_problem);
 
         for (size_t i = 0; !is_auditor && i < json_count_rows(shown); i++) {
                 json_object *row = json_get_row(shown, i);
-                const char *code = json_get_string(row, "code") ?: "";
 
-                if (!str_skip(code, "THIN_DISK_") && !str_skip(code, "GUEST_") && !str_eq(code, "FENCE_INCOMPLETE"))
+                if (!has_private_names(r, row))
                         continue;
                 row = hide_names(row);
                 if (!row || json_object_array_put_idx(shown, i, row) < 0)

@@ -170,6 +170,8 @@ typedef struct ModuleHooks {
         int (*check_array_is_safe)(Job *j, json_object *lun, struct storaged_error *err);
         /* Refuses to use or remove a LUN that is being tested. */
         int (*check_lun_not_tested)(Job *j, const char *wwid, struct storaged_error *err);
+        /* Appends the WWIDs of the LUNs that are being tested. */
+        int (*list_tested_luns)(Job *j, StrList *ret, struct storaged_error *err);
         /* May refuse a new fencing mode. */
         int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
         /*

@@ -215,7 +215,9 @@ test('a guest that a disk error has paused leads the first page', async ({ page 
   await checkThemes(page, 'paused');
   await press(link(page, 'small'));
   await see(page, 'virtio0, paused on n1');
-  await press(link(problems(page), /Open Guests/));
+  await press(link(problems(page), /Open 130/));
+  await page.getByRole('heading', { name: /^130/ }).waitFor();
+  await page.goto('/guests');
   await act(page, '130', 'Resume');
   await page.goto('/storage');
   await row(page, 'small').waitFor();

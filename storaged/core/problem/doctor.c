@@ -13,6 +13,7 @@
 #include "base/macro.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 struct DoctorQuestion {
         JobCall *call;
@@ -49,6 +50,18 @@ void doctor_row(Doctor *d, const char *severity, const char *code, const char *o
                 r = json_add_string(row, pairs[i][0], pairs[i][1]);
         if (r < 0 || json_object_array_add(d->rows, TAKE(row)) < 0)
                 (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
+}
+
+void doctor_set_objects(Doctor *d, const char *guest, const char *volid)
+{
+        json_object *row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        assert(row);
+        JSON_SET(row, J_STRING("guest", guest));
+        if (volid && volid_split(volid, storage, &volname, NULL) >= 0)
+                JSON_SET(row, J_STRING("storage", storage), J_STRING("volume", volid));
 }
 
 bool doctor_has_row(const Doctor *d, const char *code, const char *object)

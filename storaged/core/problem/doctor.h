@@ -40,6 +40,9 @@ typedef struct DoctorCheck {
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...) __attribute__((format(printf, 6, 7)));
 
+/* Names the guest and the volume that the last row concerns, and so the volume's storage. Both may be NULL. */
+void doctor_set_objects(Doctor *d, const char *guest, const char *volid);
+
 /* An action that names its objects. It lives until the next one. */
 const char *doctor_action(Doctor *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 

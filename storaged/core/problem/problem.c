@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "wire/json-literal.h"
 #include "wire/message-codes.h"
@@ -70,17 +71,21 @@ const char *problem_text(Problems *list, const char *fmt, ...)
 
 static const char *get_default_object(const Problem *p)
 {
-        if (p->storage)
-                return p->storage;
-        return p->lun ?: p->member;
+        const char *const objects[] = { p->guest, p->job, p->storage, p->lun, p->member };
+
+        for (size_t i = 0; i < ELEMENTSOF(objects); i++)
+                if (objects[i])
+                        return objects[i];
+        return NULL;
 }
 
 void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
 {
         Problem copy = *p;
-        const char **const texts[] = { &copy.code,         &copy.storage,      &copy.lun,       &copy.member,
-                                       &copy.object,       &copy.remedy,       &copy.reason,    &copy.alarm.name,
-                                       &copy.alarm.object, &copy.alarm.detail, &copy.alarm.text };
+        const char **const texts[] = { &copy.code,         &copy.storage,   &copy.lun,        &copy.member,
+                                       &copy.guest,        &copy.volume,    &copy.job,        &copy.object,
+                                       &copy.remedy,       &copy.reason,    &copy.alarm.name, &copy.alarm.object,
+                                       &copy.alarm.detail, &copy.alarm.text };
         va_list ap;
 
         if (p->is_cached && list->use == PROBLEMS_EXAMINED)
@@ -143,6 +148,14 @@ void problem_format_alarm_id(const Problem *p, const char *node, char ret[static
                         a->detail ? ":" : "", a->detail ?: "", needs_node ? "@" : "", needs_node ? node : "");
 }
 
+const char *const problem_object_keys[] = { "storage", "lun", "member", "guest", "volume", "job", NULL };
+
+void problem_add_objects(const Problem *p, json_object *row)
+{
+        JSON_SET(row, J_STRING("storage", p->storage), J_STRING("lun", p->lun), J_STRING("member", p->member),
+                 J_STRING("guest", p->guest), J_STRING("volume", p->volume), J_STRING("job", p->job));
+}
+
 json_object *problem_to_json(const Problem *p, const char *node)
 {
         char id[ALARM_ID_SIZE];
@@ -152,8 +165,8 @@ json_object *problem_to_json(const Problem *p, const char *node)
                 problem_format_alarm_id(p, node, id);
         row = JSON_OBJECT(J_STRING("node", node), J_STRING("check", p->check),
                           J_STRING("severity", severity_to_string(p->severity)), J_STRING("code", p->code),
-                          J_STRING("object", p->object), J_STRING("storage", p->storage), J_STRING("lun", p->lun),
-                          J_STRING("member", p->member), J_IF(p->alarm.name, J_STRING("alarm", id)));
+                          J_STRING("object", p->object), J_IF(p->alarm.name, J_STRING("alarm", id)));
+        problem_add_objects(p, row);
         if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
                 return NULL;
         JSON_SET(row, J_IF(p->since, J_UINT("since", p->since)));

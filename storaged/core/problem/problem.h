@@ -32,8 +32,12 @@ typedef struct ProblemAlarm {
 typedef struct Problem {
         const char *code; /* a word in capitals that never changes its meaning */
         enum severity severity;
-        const char *storage, *lun, *member; /* what the problem is about; each may be NULL */
-        /* The subject that the `doctor` command shows for the problem. It defaults to the storage, LUN or member. */
+        /*
+         * The objects that the problem concerns; each may be NULL. They decide who may see the problem and its alarm,
+         * and which objects show it. `guest` is a VMID or name, `volume` a volume id, and `job` a backup job's id.
+         */
+        const char *storage, *lun, *member, *guest, *volume, *job;
+        /* The subject that the `doctor` command shows. It defaults to the guest, job, storage, LUN or member. */
         const char *object;
         const char *remedy; /* optional advice, which must be safe to follow as it stands */
         uint64_t since;     /* when the problem began, in seconds since 1970; 0 if unknown */
@@ -91,5 +95,9 @@ const char *severity_to_string(enum severity severity);
 /* Returns the name of the object, such as a storage or node, for which `node` raises this problem's alarm. */
 const char *problem_get_alarm_object(const Problem *p, const char *node);
 void problem_format_alarm_id(const Problem *p, const char *node, char ret[static ALARM_ID_SIZE]);
+/* The JSON members that name the objects of a problem or an alarm. The list ends with NULL. */
+extern const char *const problem_object_keys[];
+/* Adds the problem's objects to `row`, under those keys. */
+void problem_add_objects(const Problem *p, json_object *row);
 /* Returns the problem as a new DoctorFinding (docs/api.md), or NULL if memory is short. */
 json_object *problem_to_json(const Problem *p, const char *node);

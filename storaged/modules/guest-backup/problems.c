@@ -24,7 +24,8 @@ static void report_overdue(Problems *list, const ScheduledBackup *d)
 {
         const Problem p = { "BACKUP_OVERDUE",
                             SEVERITY_WARNING,
-                            .object = d->name,
+                            .guest = d->name,
+                            .job = d->job,
                             .remedy = problem_text(
                                     list, MSG(SEE_BACKUP_STATUS, "see `pvesm backup-job check` on node %s"), d->node),
                             .since = (uint64_t) d->due_since,
@@ -37,7 +38,7 @@ static void report_overdue(Problems *list, const ScheduledBackup *d)
 /* Reports an invalid job, and what else it says and does not do. Returns the number of problems. */
 static size_t check_job(Problems *list, const BackupJob *job)
 {
-        Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .object = job->id,
+        Problem p = { "BACKUP_JOB_BROKEN", SEVERITY_WARNING, .job = job->id,
                       .remedy = problem_text(list, MSG(CORRECT_BACKUP_JOB, "correct it with `pvesm backup-job set %s`"),
                                              job->id),
                       .alarm = { JOB_ALARM, .is_shared = true } };
@@ -82,7 +83,7 @@ static void check_jobs(Problems *list, const BackupPlan *plan)
 
 static void report_secrets(Problems *list, const ScheduledBackup *d)
 {
-        const Problem p = { "BACKUP_NEEDS_SECRET", SEVERITY_WARNING, .object = d->name,
+        const Problem p = { "BACKUP_NEEDS_SECRET", SEVERITY_WARNING, .guest = d->name, .job = d->job,
                             .remedy =
                                     MSG(KEEP_SECRET_ELSEWHERE, "keep its value in a safe place outside the cluster") };
 
@@ -95,7 +96,7 @@ static void report_secrets(Problems *list, const ScheduledBackup *d)
 static void report_orphans(Problems *list, json_object *orphans)
 {
         json_object_object_foreach (orphans, name, volid) {
-                const Problem p = { "BACKUP_OF_EARLIER_GUEST", SEVERITY_WARNING, .object = name,
+                const Problem p = { "BACKUP_OF_EARLIER_GUEST", SEVERITY_WARNING, .guest = name,
                                     .remedy = MSG(FREE_OR_PROTECT_BACKUPS,
                                                   "free them, or protect the newest one to keep them") };
 

@@ -237,7 +237,7 @@ static const char *advise_on_proof(Problems *list, const Settling *s, const char
 
 static void report_missing_proof(Problems *list, const char *guest, const Settling *s, const char *lost)
 {
-        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = guest,
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .guest = guest,
                       .alarm = { START_BLOCKED_ALARM } };
 
         p.remedy = advise_on_proof(list, s, lost);
@@ -264,7 +264,7 @@ static int report_if_unsettled(Problems *list, const char *guest, const Settling
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *v = NULL;
-        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .object = guest,
+        Problem p = { "GUEST_START_BLOCKED", SEVERITY_ERROR, .member = lost, .guest = guest,
                       .alarm = { START_BLOCKED_ALARM } };
 
         TRY(job_read_records(list->job, s->volid, &v, err));

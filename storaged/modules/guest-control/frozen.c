@@ -36,7 +36,7 @@ void problems_of_frozen_guests(Problems *list)
         if (!frozen)
                 return;
         json_object_object_foreach (frozen, id, run) {
-                Problem p = { "GUEST_FROZEN", SEVERITY_ERROR, .object = id,
+                Problem p = { "GUEST_FROZEN", SEVERITY_ERROR, .guest = id,
                               .alarm = { "guest-frozen", .is_immediate = true } };
 
                 if (guest_process_has_ended(run, 0))

@@ -199,7 +199,7 @@ bool pauses_has_lost_lock(const Core *c, const char *guest)
 
 static void report_lost_lock(Problems *list, const char *guest)
 {
-        const Problem p = { "GUEST_LOCK_LOST", SEVERITY_ERROR, .object = guest,
+        const Problem p = { "GUEST_LOCK_LOST", SEVERITY_ERROR, .guest = guest,
                             .remedy = MSG(
                                     SWITCH_GUEST_OFF_STOP_QM,
                                     "switch the guest off with `pvesm guest stop` or `qm stop`, and start it again"),
@@ -232,7 +232,7 @@ void pauses_report(Problems *list)
                         "GUEST_PAUSED",
                         SEVERITY_ERROR,
                         pause->storage[0] ? pause->storage : NULL,
-                        .object = pause->guest,
+                        .guest = pause->guest,
                         .since = pause->since,
                         .remedy = PUBLIC_MSG(
                                 DO_RESUME_GUEST,

@@ -387,7 +387,7 @@ void follow_report_conflicts(Problems *list)
         VEC_EACH (f, &guest_domain_module_state(list->core)->follower->guests) {
                 const Problem p = { "GUEST_WITHOUT_LEASE",
                                     SEVERITY_ERROR,
-                                    .object = f->name,
+                                    .guest = f->name,
                                     .is_cached = true,
                                     .remedy = MSG(
                                             UNPLUG_DISK_VIRSH_DETACH,

@@ -117,7 +117,7 @@ void incidents_report(Problems *list)
 {
         for (const Incident *i = guest_domain_module_state(list->core)->incidents; i && now_usec() < i->end_usec;
              i = i->next) {
-                const Problem p = { i->code, SEVERITY_ERROR, .object = i->guest, .remedy = i->remedy,
+                const Problem p = { i->code, SEVERITY_ERROR, .guest = i->guest, .remedy = i->remedy,
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 
                 problem_add(list, &p, "%s", i->summary);

@@ -308,7 +308,7 @@ void problems_of_unsaved(Problems *list)
         if (list->use != PROBLEMS_SHOWN)
                 (void) domain_list_names(list->core, "etc", &names, NULL);
         VEC_EACH (name, &names) {
-                const Problem p = { "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = *name,
+                const Problem p = { "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .guest = *name,
                                     .remedy = MSG(MAKE_ROOM_ETC_LIBVIRT,
                                                   "make room in /etc/libvirt before you restart libvirtd or this node"),
                                     .alarm.name = GUEST_DATA_ALARM };

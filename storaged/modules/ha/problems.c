@@ -110,6 +110,12 @@ static bool is_overdue(Core *c, const HaView *v, int i)
         return ha_presence_note(c, subject, is_down) + DOWN_USEC < now_usec() && is_down;
 }
 
+/* Returns the guest of an HA resource, or NULL if the resource is a unit. */
+static const char *get_guest(const HaSection *section)
+{
+        return section->type == HA_TYPE_UNIT ? NULL : ha_resource_get_name(section);
+}
+
 static void check_resource(Problems *list, const HaView *v, int i, HaStatus status)
 {
         const HaRecord *r = &v->store.records[i];
@@ -120,7 +126,9 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
                           v->facts[i].reach == HA_REACH_OK;
         bool is_late = is_overdue(list->core, v, i);
         const Problem p = { has_failed ? "HA_RESOURCE_ERROR" : "HA_RESOURCE_WAITS",
-                            has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING, .object = id,
+                            has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING,
+                            .object = id,
+                            .guest = get_guest(v->store.policy.resources[i].section),
                             .remedy = PUBLIC_MSG(DO_SHOW_HA, "`ha-manager status` shows its node and state"),
                             .alarm = { "ha-resource", .is_shared = true, .is_immediate = has_failed || is_late } };
         char buffer[256];
@@ -137,9 +145,10 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
 static void check_name_conflicts(Problems *list, const HaView *v, int i)
 {
         const char *id = v->store.policy.resources[i].section->id;
-        const Problem p = { "HA_NAMESAKE", SEVERITY_WARNING, .object = id,
-                            .remedy = PUBLIC_MSG(DO_RENAME_NAMESAKE,
-                                                 "rename that guest with `virsh domrename`, or undefine it") };
+        const Problem p = {
+                "HA_NAMESAKE", SEVERITY_WARNING, .object = id, .guest = get_guest(v->store.policy.resources[i].section),
+                .remedy = PUBLIC_MSG(DO_RENAME_NAMESAKE, "rename that guest with `virsh domrename`, or undefine it")
+        };
 
         HA_EACH_NODE (node, v->facts[i].name_conflicts)
                 problem_add(list, &p,
@@ -152,10 +161,12 @@ static void check_name_conflicts(Problems *list, const HaView *v, int i)
  * Warns if the cluster's copy of a guest is incomplete. Only the guest's owner node can give this warning, because a
  * full cluster directory would also reject the report that tells the other nodes.
  */
-static void check_copies(Problems *list, const char *id)
+static void check_copies(Problems *list, const HaSection *section)
 {
+        const char *id = section->id;
         const LocalResource *r = local_resource_find(list->core, id);
-        const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
+        const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .guest = get_guest(section), .object = id,
+                            .alarm = { "ha-resource" } };
 
         if (!r || !r->role.is_owner)
                 return;
@@ -176,12 +187,14 @@ static void check_copies(Problems *list, const char *id)
 }
 
 /* Reports a crashed guest that libvirt keeps for inspection, as its definition asks. HA does not restart it. */
-static void check_halted(Problems *list, const char *id)
+static void check_halted(Problems *list, const HaSection *section)
 {
+        const char *id = section->id;
         static const char *const states[] = { "<domstatus state='crashed'",
                                               "<domstatus state='paused' reason='watchdog'",
                                               "<domstatus state='paused' reason='panicked'" };
-        const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
+        const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .guest = get_guest(section), .object = id,
+                            .alarm = { "ha-resource" } };
         const LocalResource *r = local_resource_find(list->core, id);
         const bool is_started_domain = r && local_resource_is_domain(r) && r->role.is_wanted && r->process.pid > 0;
         AUTO(freep) char *status = is_started_domain ? domain_read_file(list->core, "run", r->guest.name) : NULL;
@@ -212,8 +225,8 @@ static void check_cluster(Problems *list, const HaView *v)
         for (int i = 0; i < v->store.policy.n_resources; i++) {
                 check_resource(list, v, i, d.statuses[i]);
                 check_name_conflicts(list, v, i);
-                check_halted(list, v->store.policy.resources[i].section->id);
-                check_copies(list, v->store.policy.resources[i].section->id);
+                check_halted(list, v->store.policy.resources[i].section);
+                check_copies(list, v->store.policy.resources[i].section);
         }
 }
 

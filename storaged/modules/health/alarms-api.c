@@ -17,10 +17,9 @@ static int reply_with(json_object *data, json_object **ret, struct storaged_erro
 
 static bool may_see(const Request *r, json_object *alarm)
 {
-        const char *code = json_get_string(alarm, "code");
+        const char *storage = json_get_string(alarm, "storage");
 
-        return (!str_skip(code, "storage-") && !str_eq(code, "health-check")) ||
-               access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", json_get_string(alarm, "object"));
+        return !storage || access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", storage);
 }
 
 static int list_alarms(Job *j, Request *r, json_object **ret, struct storaged_error *err)

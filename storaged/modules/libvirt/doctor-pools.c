@@ -34,6 +34,7 @@ static bool report_disk(Doctor *d, const char *guest, json_object *disk)
                            MSG(VIRSH_CANNOT_START_GUEST,
                                "virsh can't start guest %s: libvirt's pool '%s' does not list its disk %s"),
                            guest, pool, slot);
+        doctor_set_objects(d, guest, NULL);
         return true;
 }
 

@@ -21,7 +21,11 @@
 static void check_disk(Problems *list, const ThinDisk *d)
 {
         const char *guest = d->guest->process.id;
-        Problem p = { .storage = d->storage->id, .alarm = { .name = ALARM, .detail = d->volname } };
+        Problem p = { .storage = d->storage->id,
+                      .guest = guest,
+                      .volume = problem_text(list, "%s:%s", d->storage->id, d->volname),
+                      .object = d->storage->id,
+                      .alarm = { .name = ALARM, .detail = d->volname } };
 
         if (d->is_raw) {
                 p.code = "THIN_DISK_UNSAFE";
@@ -75,7 +79,10 @@ static void check_disk(Problems *list, const ThinDisk *d)
 
 static void report_shortage(Problems *list, const ThinShortage *s)
 {
-        const Problem p = { "THIN_COPY_LACKS_SPACE", SEVERITY_ERROR, s->storage->id,
+        const Problem p = { "THIN_COPY_LACKS_SPACE",
+                            SEVERITY_ERROR,
+                            s->storage->id,
+                            .volume = problem_text(list, "%s:%s", s->storage->id, s->volname),
                             .remedy = MSG(FREE_SPACE_AND_REPEAT_COPY, "if that program has failed, free volumes or "
                                                                       "extend the group, and repeat its copy"),
                             .alarm = { .name = ALARM, .detail = s->volname, .is_immediate = true } };

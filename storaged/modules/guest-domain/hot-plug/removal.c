@@ -436,7 +436,7 @@ static void report_disk(Problems *list, const Removal *x, const UnsafeDisk *d, P
 void problems_of_removals(Problems *list)
 {
         for (const Removal *x = guest_domain_module_state(list->core)->removals; x; x = x->next) {
-                const Problem p = { "GUEST_DISK_UNSAFE", SEVERITY_ERROR, .object = x->name,
+                const Problem p = { "GUEST_DISK_UNSAFE", SEVERITY_ERROR, .guest = x->name,
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 
                 VEC_EACH (d, &x->disks)

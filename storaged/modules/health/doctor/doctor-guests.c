@@ -72,6 +72,7 @@ static void report_unusable(Round *round, const Guest *g, const DiskRef *n, cons
                    PUBLIC_MSG(GUEST_VOLUME_UNUSABLE, "guest %s has '%s' as %s, which storaged can't activate: %.400s",
                               value, volume, text, reason),
                    g->id, n->volid, n->slot, why->text);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 static void check_exists(Round *round, const Guest *g, const DiskRef *n)
@@ -90,6 +91,7 @@ static void check_exists(Round *round, const Guest *g, const DiskRef *n)
                    PUBLIC_MSG(GUEST_VOLUME_MISSING, "guest %s has '%s' as %s%s%s, but there is no such volume", value,
                               volume, text),
                    g->id, n->volid, n->slot, n->section ? " in section " : "", n->section ?: "");
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 /*
@@ -118,6 +120,7 @@ static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
                 MSG(HAS_BUT_STORAGE_NOT_ENABLED_NODE,
                     "guest %s has '%s' as %s, but that storage is not enabled on this node"),
                 g->id, n->volid, n->slot);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 static void check_writable(Round *round, const Guest *g, const DiskRef *n)
@@ -137,6 +140,7 @@ static void check_writable(Round *round, const Guest *g, const DiskRef *n)
                               "guest %s can't start: '%s' (%s) is a template, which can't be written", value, volume,
                               text),
                    g->id, n->volid, n->slot);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 /* Reports a guest that writes to a snapshot. A locked guest is skipped, since Proxmox VE may be renaming its layers. */
@@ -149,6 +153,7 @@ static void check_snapshot(Round *round, const Guest *g, const DiskRef *n)
         round->n_missing++;
         doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
                    "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 static void check_machine(Round *round, const Guest *g, const DiskRef *n)
@@ -167,6 +172,7 @@ static void check_machine(Round *round, const Guest *g, const DiskRef *n)
                    PUBLIC_MSG(GUEST_MACHINE_OLD, "guest %s can't start: '%s' (%s) needs machine version 10.0 or later",
                               value, volume, text),
                    g->id, n->volid, n->slot);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 static const char *explain_missing_lease(const Round *round, const Guest *g, const DiskRef *n, const char *storage)
@@ -220,6 +226,7 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
                                 "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
                                 value, volume, text),
                         g->id, n->volid, n->slot);
+        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 /*
@@ -244,6 +251,7 @@ static void check_second_guest(Round *round, const Inventory *guests, const Gues
         doctor_row(round->d, "warning", "DISK_OF_TWO_GUESTS", n->volid, action,
                    MSG(GUESTS_BOTH_HAVE, "guests %s and %s both have '%s', which is not marked as a shared disk"),
                    g->id, other->id, n->volid);
+        doctor_set_objects(round->d, NULL, n->volid);
 }
 
 void check_guests(Doctor *d)

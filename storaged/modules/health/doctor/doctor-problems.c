@@ -48,7 +48,7 @@ static void check_alarms(Doctor *d)
         alarms = alarms_to_json(health_module_state(d->core)->monitor);
         d->check = "alarms";
         for (size_t i = 0; (alarm = json_get_row(alarms, i)); i++) {
-                const char *id = json_get_string(alarm, "id"), *code = json_get_string(alarm, "code");
+                const char *id = json_get_string(alarm, "id");
 
                 if (json_find_row(d->rows, "alarm", id))
                         continue;
@@ -57,8 +57,7 @@ static void check_alarms(Doctor *d)
                            json_get_string(alarm, "summary"));
                 row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
                 (void) json_copy_members(row, alarm, keys);
-                if (str_skip(code, "storage-") || str_eq(code, "health-check"))
-                        (void) json_add_string(row, "storage", json_get_string(alarm, "object"));
+                (void) json_copy_members(row, alarm, problem_object_keys);
         }
 }
 

@@ -18,6 +18,8 @@
 #include "modules/move/move.h"
 #include "modules/move/record-kinds.h"
 #include "modules/san/record-kinds.h"
+#include "wire/json-literal.h"
+#include "wire/json-rows.h"
 
 #define STUCK_S 600
 
@@ -134,6 +136,8 @@ static void report(Doctor *d, const char *severity, const char *code, const Work
                         ?: PUBLIC_MSG(DO_WAIT_FOR_RETRY, "storaged tries again by itself; its log says why that fails"),
                 "this %s %s%s%s%s%s", w->kind, verb, w->step ? ", at the step " : "", w->step ?: "",
                 w->error ? ": " : "", w->error ?: "");
+        if (str_eq(w->kind, "drain"))
+                JSON_SET(json_get_row(d->rows, json_count_rows(d->rows) - 1), J_STRING("storage", w->object));
 }
 
 static bool is_damaged(const RecordKind *kind, const RecordEntry *entry)

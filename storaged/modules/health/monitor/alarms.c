@@ -256,7 +256,7 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
         bool is_error = a->is_error || p->severity == SEVERITY_ERROR;
         char id[ALARM_ID_SIZE];
         uint64_t now = now_usec(), since;
-        json_object *to;
+        json_object *to, *finding;
 
         problem_format_alarm_id(p, node, id);
         since = json_get_uint(m->alarms->suspects, id, now);
@@ -270,11 +270,13 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
                                                                                                           : f->shared;
         if (json_get(to, id) && !is_error)
                 return 0;
-        return json_add(to, id,
-                        JSON_OBJECT(J_STRING("code", a->name), J_STRING("object", problem_get_alarm_object(p, node)),
-                                    J_STRING("severity", is_error ? "error" : "warning"),
-                                    J_STRING("summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)),
-                                    J_IF(!a->is_shared, J_STRING("owner", node))));
+        finding = JSON_OBJECT(J_STRING("code", a->name), J_STRING("object", problem_get_alarm_object(p, node)),
+                              J_STRING("severity", is_error ? "error" : "warning"),
+                              J_STRING("summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)),
+                              J_IF(!a->is_shared, J_STRING("owner", node)));
+        if (!a->is_of_node) /* such an alarm stands for several objects */
+                problem_add_objects(p, finding);
+        return json_add(to, id, finding);
 }
 
 /* Reads the forecasts of nearly full storages, which are not in memory after a restart. */

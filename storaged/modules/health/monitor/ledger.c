@@ -10,6 +10,9 @@
 
 #include <errno.h>
 
+#include "base/macro.h"
+#include "base/try.h"
+#include "core/problem/problem.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -57,15 +60,40 @@ static int copy_members(json_object *to, json_object *from, const char *const *k
         return 0;
 }
 
+/* Release 0.6.0 stored no objects with an alarm. For these kinds of its alarms, "object" is a storage or a guest. */
+static const char *find_key_of_old_object(const char *code)
+{
+        static const char *const kinds[][2] = {
+                { "storage-", "storage" },   { "health-check", "storage" }, { "thin-disk", "storage" },
+                { "stray-disk", "storage" }, { "pvmove-", "storage" },      { "guest-paused", "guest" },
+                { "guest-frozen", "guest" }, { "guest-data", "guest" },     { "backup-overdue", "guest" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
+                if (str_skip(code, kinds[i][0]))
+                        return kinds[i][1];
+        return NULL;
+}
+
+static int copy_objects(json_object *row, json_object *alarm)
+{
+        const char *old_key = find_key_of_old_object(json_get_string(alarm, "code"));
+
+        if (old_key)
+                JSON_SET(row, J_STRING(old_key, json_get_string(alarm, "object")));
+        return copy_members(row, alarm, problem_object_keys);
+}
+
 static json_object *row_new(const char *id, json_object *alarm)
 {
         static const char *const keys[] = { "code", "object", "severity", "summary", "since", "acknowledged", NULL };
         AUTO_JSON *row = json_object_new_object();
         json_object_iter i;
 
-        if (json_add_string(row, "id", id) < 0 || copy_members(row, alarm, keys) < 0 ||
-            json_add_new(row, "nodes", json_object_new_array()) < 0)
+        JSON_SET(row, J_STRING("id", id));
+        if (copy_members(row, alarm, keys) < 0 || copy_objects(row, alarm) < 0)
                 return NULL;
+        JSON_SET(row, J_VALUE("nodes", json_array()));
         json_object_object_foreachC (json_get(alarm, "nodes"), i) {
                 if (json_push(json_get(row, "nodes"), json_object_new_string(i.key)) < 0)
                         return NULL;
@@ -182,8 +210,12 @@ static int confirm(json_object *alarm, json_object *finding, const Report *repor
                     (is_new && json_add_int(alarm, "since", report->now) < 0))
                         return -ENOMEM;
         }
-        if ((is_news || is_first_reporter(alarm, report)) && copy_members(alarm, finding, keys) < 0)
-                return -ENOMEM;
+        if (is_news || is_first_reporter(alarm, report)) {
+                for (const char *const *key = problem_object_keys; *key; key++)
+                        json_object_object_del(alarm, *key);
+                TRY(copy_members(alarm, finding, keys));
+                TRY(copy_members(alarm, finding, problem_object_keys));
+        }
         return json_add_int(json_get(alarm, "nodes"), report->node, 1);
 }
 

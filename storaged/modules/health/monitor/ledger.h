@@ -5,6 +5,7 @@
  *
  * A ledger is a JSON object that maps ids to alarms:
  *   code, object, severity, summary, since   as in GET /cluster/alarms
+ *   storage, lun, member, guest, volume, job   the objects of its problem, each optional
  *   owner          the node that it concerns; absent if it concerns something that nodes share
  *   nodes          {node: 1} of those that report it; empty: it has ended, at the time in `ended`
  *   was_error      it has had that severity

@@ -175,6 +175,7 @@ static const char *name_user(Problems *list, const char *volid, enum inventory_d
 static Problem make_problem(Problems *list, const char *storage, const char *lv)
 {
         return (Problem) { "VOLUME_STRAY", SEVERITY_ERROR, problem_text(list, "%s", storage),
+                           .volume = problem_text(list, "%s:%s", storage, lv),
                            .alarm = { .name = ALARM, .detail = problem_text(list, "%s", lv), .is_immediate = true } };
 }
 

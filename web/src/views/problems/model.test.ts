@@ -137,7 +137,11 @@ test('each Ceph cluster is listed, also if its health cannot be read', () => {
 });
 
 test('a stopped drain belongs to its storage, and leads to its page', () => {
-  const stopped = problem('WORK_STOPPED', { object: 'old', action: 'to undo: pvesm undrain old' });
+  const stopped = problem('WORK_STOPPED', {
+    object: 'old',
+    storage: 'old',
+    action: 'to undo: pvesm undrain old',
+  });
   expect(troublesOfDoctor([stopped], [])).toMatchObject([
     { storage: 'old', action: { to: '/storage/old/drain' } },
   ]);

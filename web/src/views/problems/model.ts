@@ -4,7 +4,6 @@ import type { Alarm, Problem, StorageGuests } from '../../api/types';
 import { list, percent, size, sizeOf } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
-import { guestsPage } from '../guests/page';
 import { groupBy } from '../san/model';
 import type { Storage } from '../storages/model';
 import { guestLabel, storageAddress } from '../storages/names';
@@ -52,17 +51,17 @@ export const onPage = (place: string, name: string, to = place) => ({
   action: { label: t('open', { name }), to },
 });
 
-const isStoppedDrain = ({ code, action }: Pick<Problem, 'code' | 'action'>) =>
-  code === 'WORK_STOPPED' && !!action?.includes(' undrain ');
+const isStoppedDrain = ({ code, storage }: Problem) => code === 'WORK_STOPPED' && !!storage;
 
-function actionOf({ code, storage, lun, member, node, object = '', action }: Problem): Trouble['action'] {
+function actionOf(problem: Problem): Trouble['action'] {
+  const { code, storage, lun, member, node, guest, job, object = '' } = problem;
   if (code === 'LINK_DOWN') return seeWhy('/cluster/links');
-  if (isStoppedDrain({ code, action })) return seeWhy(`${storageAddress(object)}/drain`);
+  if (isStoppedDrain(problem)) return seeWhy(`${storageAddress(object)}/drain`);
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
-  if (code === 'GUEST_PAUSED' && object !== storage)
-    return { label: t('open', { name: guestsPage.label() }), to: guestsPage.address };
+  if (job) return seeWhy('/backup');
   if (code === 'TARGET_FAILED') return seeWhy('/notifications');
   if (code.startsWith('HA_')) return seeWhy('/ha');
+  if (guest && !member) return { label: t('open', { name: guest }), to: path`/guests/${guest}` };
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };
   if (storage) return seeWhy(storageAddress(storage) + (code === 'STORAGE_FULL' ? '' : '/nodes'));
   return seeWhy(node && /WORKERS|CERTIFICATE|MULTIPATHD/.test(code) ? path`/nodes/${node}` : '/cluster');
@@ -183,9 +182,7 @@ function troubleOfCluster(group: [string, Reports]): Trouble {
 /** An alarm outlasts its problem by a round, and the node that raised it may be gone. */
 const troubleOfAlarm = (alarm: Alarm): Trouble => ({
   key: alarm.id,
-  storage: /^(storage-|health-check|thin-disk|stray-disk|pvmove-)/.test(alarm.code)
-    ? alarm.object
-    : undefined,
+  storage: alarm.storage,
   state: alarm.severity === 'error' ? 'failed' : 'warning',
   title: t('alarm', { summary: reasonText(alarm.summary, alarm.summary_msg) }),
   detail: t('alarmEnds', { nodes: few(alarm.nodes) }),
@@ -251,14 +248,8 @@ function isRepeated({ alarm, code, object }: Problem, troubles: Trouble[]): bool
   });
 }
 
-/** A finding about a guest names its storage only as a part of the volume's ID. */
-const storageOf = ({ storage, check, code, object, summary, action }: Problem) =>
-  storage ??
-  (code.startsWith('GUEST_')
-    ? /'([\w.-]+):/.exec(summary)?.[1]
-    : ['storage', 'identity'].includes(check) || isStoppedDrain({ code, action })
-      ? object
-      : undefined);
+const storageOf = ({ storage, check, object }: Problem) =>
+  storage ?? (['storage', 'identity'].includes(check) ? object : undefined);
 
 const isUnchecked = ({ code, object }: Problem) =>
   !!object && ['CHECK_FAILED', 'HEALTH_UNKNOWN'].includes(code);
