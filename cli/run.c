@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/parse.h"
 #include "base/textfile.h"
@@ -48,6 +49,20 @@ int run_quiet_task(Cli *c)
         return call_and_follow(c, NULL);
 }
 
+static void print_kept_layers(json_object *result)
+{
+        const uint64_t kept = json_get_uint(result, "kept", 0);
+
+        (void) fflush(stdout);
+        if (kept > 0)
+                (void) fprintf(stderr, "%.1f MiB of its data stay for other backups\n", (double) kept / (1 << 20));
+        if (json_get(result, "warning")) {
+                AUTO(freep) char *line = xasprintf("warning: %s\n", json_get_string(result, "warning"));
+
+                output_text(stderr, line);
+        }
+}
+
 int run_free(Cli *c)
 {
         AUTO(freep) char *volid = cli_volume_id(c), *line = NULL;
@@ -66,6 +81,7 @@ int run_free(Cli *c)
                 return cli_show(c, result);
         output_text(stdout, line);
         (void) fputc('\n', stdout);
+        print_kept_layers(result);
         return CLI_OK;
 }
 

@@ -13,12 +13,14 @@
 
 typedef struct Search {
         const char *manifest;
-        StrList files; /* the backup's files, except for the manifest and those named after it, such as its notes */
+        StrList files;  /* the backup's files, except for the manifest and those named after it, such as its notes */
+        StrList layers; /* those that the backup has written. The worker removes them once no backup needs them */
 } Search;
 
 static void search_deinit(Search *s)
 {
         strlist_deinit(&s->files);
+        strlist_deinit(&s->layers);
 }
 
 bool guest_backup_is_volume(STORAGED_VOL)
@@ -29,8 +31,12 @@ bool guest_backup_is_volume(STORAGED_VOL)
 static int collect_file(void *search, const char *name, const TreeAttr *attr)
 {
         Search *s = search;
+        char prefix[GUEST_BACKUP_LAYER_SIZE];
 
         (void) attr;
+        guest_backup_name_layer(s->manifest, "", prefix);
+        if (str_skip(name, prefix))
+                strlist_append(&s->layers, name);
         if (guest_backup_has_file(s->manifest, name) && !str_skip(name, s->manifest))
                 strlist_append(&s->files, name);
         return 0;
@@ -47,13 +53,17 @@ static bool read_manifest(FileStore *fs, const char *rel, Search *s)
         if (tree_read_file(fs->control, rel, MANIFEST_SIZE_MAX, &text, &len) < 0 ||
             json_parse(text, len, &manifest) < 0)
                 return false;
-        if (json_get_uint(manifest, "version", UINT64_MAX) > MANIFEST_VERSION_ENCRYPTED || !json_get(manifest, "files"))
+        if (json_get_uint(manifest, "version", UINT64_MAX) > MANIFEST_VERSION || !json_get(manifest, "files"))
                 return false;
         JSON_EACH (disk, json_get(manifest, "disks")) {
-                AUTO(freep)
-                char *name = xasprintf("%.*s.%s.qcow2", stem, s->manifest, json_get_string(disk, "slot") ?: "/");
+                const char *slot = json_get_string(disk, "slot") ?: "/";
+                AUTO(freep) char *name = xasprintf("%.*s.%s.qcow2", stem, s->manifest, slot);
+                char layer[GUEST_BACKUP_LAYER_SIZE];
 
                 strlist_append(&s->files, name);
+                guest_backup_name_layer(s->manifest, slot, layer);
+                if (json_get(disk, "layers"))
+                        strlist_append(&s->layers, layer);
         }
         JSON_EACH (file, json_get(manifest, "files")) {
                 AUTO(freep) char *name = xasprintf("%.*s.%s", stem, s->manifest, json_get_string(file, "kind") ?: "/");
@@ -73,7 +83,7 @@ static int find_files(FileStore *fs, const char *rel, Search *s, STORAGED_ERR)
 
         if (read_manifest(fs, rel, s))
                 return 0;
-        strlist_deinit(&s->files);
+        search_deinit(s);
         const int r = fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, collect_file, s);
         return r < 0 ? store_fail(fs, err, r, "list", dir) : 0;
 }
@@ -83,6 +93,8 @@ int guest_backup_measure(FileStore *fs, STORAGED_VOL, const char *rel, TreeAttr 
         AUTO(search_deinit) Search search = { vol->name };
 
         TRY(find_files(fs, rel, &search, err));
+        VEC_EACH (name, &search.layers)
+                strlist_append(&search.files, *name);
         VEC_EACH (name, &search.files) {
                 AUTO(freep) char *file = xasprintf("%s/%s", layout_dir(fs, STORAGED_CONTENT_BACKUP), *name);
                 TreeAttr attr;
@@ -129,8 +141,8 @@ int guest_backup_refuse_transfer(STORAGED_VOL, STORAGED_ERR)
 {
         if (!guest_backup_is_volume(vol))
                 return 0;
-        return error_set(err, -EOPNOTSUPP,
-                         MSG(GUEST_BACKUP_IS_SEVERAL_FILES,
-                             "backup \"%s\" consists of several files: copy them with cp, the .json file last"),
-                         vol->volname);
+        return error_set(
+                err, -EOPNOTSUPP,
+                MSG(GUEST_BACKUP_IS_SEVERAL_FILES, "backup \"%s\" consists of several files: use `pvesm move`"),
+                vol->volname);
 }

@@ -8,5 +8,5 @@ bool guest_backup_is_volume(STORAGED_VOL);
 int guest_backup_remove(FileStore *fs, STORAGED_VOL, const char *rel, STORAGED_ERR);
 /* Fails for a manifest, which is worthless without its files, and so must not be exported, imported or uploaded. */
 int guest_backup_refuse_transfer(STORAGED_VOL, STORAGED_ERR);
-/* Adds the sizes of the backup's other files to `sum`, which has those of its manifest `rel`. */
+/* Adds the sizes of the other files that the backup has written to `sum`, which has those of its manifest `rel`. */
 int guest_backup_measure(FileStore *fs, STORAGED_VOL, const char *rel, TreeAttr *sum, STORAGED_ERR);

@@ -238,19 +238,43 @@ static bool has_sidecar(const Entries *all, const char *name, const char *suffix
                bsearch(&key, all->items, all->n, sizeof(key), compare_entries);
 }
 
-/* Adds up the sizes of all files of a guest backup. They are next to its manifest in the sorted list. */
+/* Returns the first entry whose name does not come before `name`. */
+static const Entry *find_first_from(const Entries *all, const char *name)
+{
+        size_t lo = 0, hi = all->n;
+
+        while (lo < hi) {
+                size_t mid = (lo + hi) / 2;
+
+                if (strcmp(all->items[mid].name, name) < 0)
+                        lo = mid + 1;
+                else
+                        hi = mid;
+        }
+        return all->items + lo;
+}
+
+static void add_sizes(const Entries *all, const char *prefix, size_t len, TreeAttr *sum)
+{
+        char first[TREE_NAME_MAX];
+
+        (void) snprintf(first, sizeof(first), "%.*s", (int) len, prefix);
+        for (const Entry *e = find_first_from(all, first); e < all->items + all->n && str_skip(e->name, first); e++) {
+                sum->bytes += e->attr.bytes;
+                sum->used_bytes += e->attr.used_bytes;
+        }
+}
+
+/* Adds up the sizes of the files that a guest backup has written, and not those of the layers that it builds on. */
 static TreeAttr measure_guest_backup(const Entries *all, const Entry *manifest)
 {
-        const Entry *e = manifest;
+        char layers[GUEST_BACKUP_LAYER_SIZE];
         TreeAttr sum = manifest->attr;
 
         sum.bytes = sum.used_bytes = 0;
-        while (e > all->items && guest_backup_has_file(manifest->name, e[-1].name))
-                e--;
-        for (; e < all->items + all->n && guest_backup_has_file(manifest->name, e->name); e++) {
-                sum.bytes += e->attr.bytes;
-                sum.used_bytes += e->attr.used_bytes;
-        }
+        guest_backup_name_layer(manifest->name, "", layers);
+        add_sizes(all, manifest->name, strcspn(manifest->name, ".") + 1, &sum);
+        add_sizes(all, layers, strlen(layers), &sum);
         return sum;
 }
 

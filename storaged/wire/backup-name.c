@@ -8,6 +8,9 @@
 #include <time.h>
 
 #define GUEST_PREFIX "backup-"
+#define LAYER_PREFIX "layer-"
+#define LAYER_EXTENSION ".qcow2"
+#define SLOT_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789"
 #define GUEST_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
 /* What follows the guest's name. 'd' stands for a decimal digit, and 'x' for a hexadecimal one. */
 #define GUEST_TAIL "-ddddddddTddddddZ-xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
@@ -134,4 +137,27 @@ void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
 bool guest_backup_has_file(const char *manifest, const char *file)
 {
         return strncmp(manifest, file, strcspn(manifest, ".") + 1) == 0;
+}
+
+void guest_backup_name_layer(const char *manifest, const char *slot, char ret[static GUEST_BACKUP_LAYER_SIZE])
+{
+        const char *stem = manifest + strlen(GUEST_PREFIX);
+
+        (void) snprintf(ret, GUEST_BACKUP_LAYER_SIZE, LAYER_PREFIX "%.*s.%s%s", (int) strcspn(stem, "."), stem, slot,
+                        *slot ? LAYER_EXTENSION : "");
+}
+
+bool guest_backup_parse_layer(const char *file, char ret_manifest[static GUEST_BACKUP_NAME_SIZE])
+{
+        const char *dot = strchr(file, '.');
+
+        if (strncmp(file, LAYER_PREFIX, strlen(LAYER_PREFIX)) != 0 || !dot || strchr(file, '/'))
+                return false;
+        const size_t slot_length = strspn(dot + 1, SLOT_CHARACTERS);
+        if (slot_length == 0 || strcmp(dot + 1 + slot_length, LAYER_EXTENSION) != 0)
+                return false;
+        const char *stem = file + strlen(LAYER_PREFIX);
+        const int length = snprintf(ret_manifest, GUEST_BACKUP_NAME_SIZE, GUEST_PREFIX "%.*s" GUEST_BACKUP_EXTENSION,
+                                    (int) (dot - stem), stem);
+        return length < GUEST_BACKUP_NAME_SIZE && guest_backup_name_parse(ret_manifest, NULL);
 }

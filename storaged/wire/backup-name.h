@@ -22,6 +22,9 @@ int backup_name_log(const char *archive, char *ret, size_t size);
  * Such a backup is a set of files whose names have the same stem, which has no dot. Its volume is the manifest,
  * backup-NAME-TIME-UUID.json. The time is in UTC, because a local time repeats when summer time ends. If disks were
  * left out, the UUID is followed by -without-EXCLUDED.
+ *
+ * The disks of an incremental backup are layers, which later backups may need, too. A layer has the stem of the backup
+ * that wrote it, with "layer-" in place of "backup-". So no release removes it together with that backup's other files.
  */
 
 #define GUEST_BACKUP_FORMAT "libvirt"
@@ -36,10 +39,12 @@ int backup_name_log(const char *archive, char *ret, size_t size);
 /* A backup that is dated further into the future than this was made with a wrong clock. */
 #define GUEST_BACKUP_CLOCK_SLACK_S 300
 
-#define MANIFEST_VERSION 1
-/* A backup with an encrypted disk has this version, because 0.6.0 would restore it as if it were plain text. */
-#define MANIFEST_VERSION_ENCRYPTED 2
-#define MANIFEST_SIZE_MAX (1u << 20)
+/* 0.6.0 reads only this version. A backup has it unless it has layers or an encrypted disk. */
+#define MANIFEST_VERSION_PLAIN 1
+#define MANIFEST_VERSION 2
+#define MANIFEST_SIZE_MAX (8u << 20)
+#define MANIFEST_SLOT_SIZE 32
+#define GUEST_BACKUP_LAYER_SIZE (GUEST_BACKUP_NAME_SIZE + MANIFEST_SLOT_SIZE + 8)
 
 typedef struct GuestBackupName {
         char guest[65]; /* the guest's name, as far as a file name can have it */
@@ -56,3 +61,7 @@ void guest_backup_name_format(const char *guest, const char *uuid, int64_t time,
                               char ret[static GUEST_BACKUP_NAME_SIZE]);
 /* Returns whether `file` belongs to the backup of that manifest. Both are names without a directory. */
 bool guest_backup_has_file(const char *manifest, const char *file);
+/* Builds the name of a layer that the backup of this manifest writes. With an empty slot, it is their common prefix. */
+void guest_backup_name_layer(const char *manifest, const char *slot, char ret[static GUEST_BACKUP_LAYER_SIZE]);
+/* Returns whether `file` is the name of a layer, and gives the name of the manifest whose backup has written it. */
+bool guest_backup_parse_layer(const char *file, char ret_manifest[static GUEST_BACKUP_NAME_SIZE]);

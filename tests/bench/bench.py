@@ -3,7 +3,7 @@
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
-                                     copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup
+                                     copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup increments
                                      scale many_guests many_nodes sick failover failover_tuned failover_native
     bench.py --compare FIRST SECOND  names each ratio that differs by more than 0.1 between two runs' JSON files
 
@@ -405,6 +405,9 @@ class Bench:
     def scale(self, part="Size"):
         self.run_figures("scale_figures.py", part, GUESTS="300" if self.quick else "3000")
 
+    def increments(self):
+        self.run_figures("increment_figures.py", DATA_MIB="512" if self.quick else "8192", TMPDIR=self.top)
+
     def many_guests(self):
         self.run_figures("many_guests_figures.py", GUESTS="500" if self.quick else "5000")
 
@@ -447,7 +450,8 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "thinidle", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "guestbackup", "scale", "many_guests", "many_nodes", "sick", "failover", "failover_tuned", "failover_native"]
+             "mirror", "guestmigrate", "guestbackup", "increments",
+             "scale", "many_guests", "many_nodes", "sick", "failover", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("--output", metavar="FILE", default=os.path.join(BUILD, "bench.json"), help="where to write the figures")

@@ -22,10 +22,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 guest_backup_name_format(name.guest, name.uuid, name.time, name.excluded, again);
                 assert(str_ends_with(text, again));
         }
+        if (text && guest_backup_parse_layer(text, again))
+                assert(guest_backup_name_parse(again, NULL) && !strchr(text, '/'));
         if (json_parse((const char *) data, size, &parsed) < 0 || manifest_from_json(parsed, &manifest) < 0)
                 return 0;
-        VEC_EACH (disk, &manifest.disks)
+        VEC_EACH (disk, &manifest.disks) {
                 assert(disk->slot[0] && !strpbrk(disk->slot, "./"));
+                VEC_EACH (layer, &disk->layers)
+                        assert(str_skip(layer->file, "layer-") && !strpbrk(layer->file, "/ :"));
+        }
         VEC_EACH (file, &manifest.files)
                 assert(file->kind < MANIFEST_FILE_KINDS);
         return 0;

@@ -12,7 +12,7 @@ from tests.random.holds import ByTool
 
 VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")
-LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup",
+LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup", "guest-backup",
            "disk-add", "disk-attach", "disk-remove", "remanage")  # they need no hold
 ADDITIONS = ("plug", "disk-add", "disk-attach")  # of the disk c
 PASSING = ("restart", "stall")  # faults that end with their step
@@ -186,7 +186,8 @@ def pair(rng, world, first, second, needs):
     may_run &= world.owner != "pve" or ops.movable not in needs
     is_running = may_run and (ops.running in needs or first.verb in ("migrate", "disk-free", *LASTING) or rng.random() < 0.6)
     probes = ["end"] * first.hold + ["tidy", "start", f"rescue {disk}{' alias' * (rng.random() < 0.15)}"]
-    probes += ["power-cut"] * ("ha" in world.options) + ["end", "stop", "tidy"]
+    increment = [f"guest-backup {disk}"] * (first.verb == "guest-backup")  # it must have whatever the second step has changed
+    probes += increment + ["power-cut"] * ("ha" in world.options) + ["end", *increment, "stop", "tidy"]
     steps = [*past, "start" if is_running else "stop", *prepared(first), *["end"] * bool(first.crash), *prepared(second), *probes]
     return world.with_steps(Step.parse(text) for text, before in zip(steps, [None, *steps]) if text != before or text not in PREPARATIONS.values())
 

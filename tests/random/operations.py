@@ -6,6 +6,7 @@ A precondition only keeps an administrator from mistakes that storaged can't kno
 import contextlib
 import dataclasses
 import glob
+import json
 import os
 import re
 from collections.abc import Callable
@@ -314,14 +315,17 @@ def make_backup(w, options=""):
 
 
 def file_of_backup(w, volume, disk):
-    return f"{w.site.host_scratch}/vault/dump/{Path(volume).stem}.vd{disk}.qcow2"
+    """The disk's own file, which is the top layer in an incremental backup."""
+    manifest = Path(w.site.host_scratch, "vault/dump", Path(volume).name)
+    layers = {row["slot"]: row.get("layers") for row in json.loads(manifest.read_text())["disks"]}.get(f"vd{disk}")
+    return str(manifest.with_name(layers[-1]["file"] if layers else f"{manifest.stem}.vd{disk}.qcow2"))
 
 
 @verb(has_disk, on_files, no_backup_job, words="disk", owners=LIBVIRT, hold=ByLimit, points=("backup.", "export.guest."), is_atomic=True,
       weight=0.5, routes=("POST /{guest}/backup", "POST /content/{volume}/verify"))
 def guest_backup(w, step, hold):
     check = checks.watch_source(w, step)
-    volume = make_backup(w, hold.options)
+    volume = make_backup(w, " --chain 30" + hold.options)
     check(file_of_backup(w, volume, step.disk))
     w.sh(w.guest.home, f"pvesm guest verify {volume}")
 
@@ -331,7 +335,8 @@ def guest_backup(w, step, hold):
 def guest_restore(w, step, hold):
     """Restores the disks of a new backup beside the guest."""
     n, check = w.guest.home, checks.watch_source(w, step)
-    log = w.sh(n, f"pvesm guest restore {make_backup(w)} --storage {w.id_of(target_of(w, step))} --disks-only --vmid 800")
+    volume = make_backup(w, " --chain 30")
+    log = w.sh(n, f"pvesm guest restore {volume} --storage {w.id_of(target_of(w, step))} --disks-only --vmid 800")
     volumes = dict(re.findall(r"copying vd(\w) to '(.*)'", log))
     check(w.site.host_path(n, w.path_of(volumes[step.disk])))
     for volume in volumes.values():

@@ -3,12 +3,15 @@
 
 They are in the table of operations.py.
 """
+import calendar
+import itertools
 import json
 import re
 import tarfile
 import time
 from pathlib import Path
 
+from tests.lib.base.harness import run
 from tests.random import checks
 from tests.random.holds import ByLimit
 from tests.random.model import Violation
@@ -29,13 +32,27 @@ def list_backups(w):
 
 def age_backups(w, job):
     """Turns the backups into old ones of that job, so that it is due, and prunes them."""
+    def age(text):
+        return re.sub(r"\d{8}T\d{6}Z", lambda m: time.strftime(TIME_IN_NAME, time.gmtime(calendar.timegm(time.strptime(m[0], TIME_IN_NAME)) - TWO_YEARS)),
+                      text)
+
+    def rename(files):
+        for file in list(files):
+            file.rename(file.with_name(age(file.name)))
+
+    parents = {}
     for path in list_backups(w):
-        manifest = json.loads(path.read_text())
+        manifest = json.loads(age(path.read_text()))
         manifest["time"] -= TWO_YEARS
         manifest["job"] = job
         path.write_text(json.dumps(manifest))
-        for file in list(path.parent.glob(f"{path.stem}.*")):
-            file.rename(file.with_name(re.sub(r"\d{8}T\d{6}Z", time.strftime(TIME_IN_NAME, time.gmtime(manifest["time"])), file.name)))
+        for disk in manifest["disks"]:
+            parents.update((upper["file"], lower["file"]) for lower, upper in itertools.pairwise(disk.get("layers", [])))
+        rename(path.parent.glob(f"{path.stem}.*"))
+    dump = Path(w.site.host_scratch, "vault/dump")
+    rename(dump.glob("layer-*"))
+    for upper, lower in parents.items():
+        run("qemu-img", "rebase", "-u", "-F", "qcow2", "-b", lower, dump / upper)
 
 
 def no_backup_is_held(w, step):

@@ -261,8 +261,11 @@ static int remove_one(Job *j, const Prune *p, const char *volid, struct storaged
                             .volname = volid + strlen(p->call->storage) + 1,
                             .user = p->call->user,
                             .is_part = true };
-        int r = job_volume(j, &call, NULL, err);
+        AUTO_JSON *result = NULL;
+        int r = job_volume(j, &call, &result, err);
 
+        if (json_get(result, "warning"))
+                job_log(j, "warning: %s", json_get_string(result, "warning"));
         if (r >= 0)
                 job_log(j, "removed '%s'", volid);
         else if (r != -ECANCELED)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "host/worker/backup-files.h"
 
+#include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <sys/stat.h>
 
@@ -8,7 +10,10 @@
 #include "base/fs.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "host/worker/backup-chain.h"
 #include "wire/backup-name.h"
+
+#define INCOMPLETE_TEXT "may lack writes that bypassed QEMU\n" /* the content of that mark; the other is empty */
 
 void backup_files_deinit(BackupFiles *f)
 {
@@ -28,10 +33,27 @@ int backup_files_find(Call *c, BackupFiles *ret)
                 return error_set_param(c->err, -EINVAL, "volume",
                                        MSG(NOT_A_GUEST_BACKUP, "'%s' is not the backup of a libvirt guest"),
                                        vol.volname);
-        ret->manifest = xstrdup(path);
-        ret->directory = xstrndup(path, (size_t) (strrchr(path, '/') - path));
-        ret->stem = xstrndup(path, strlen(path) - strlen(GUEST_BACKUP_EXTENSION));
+        char *slash = strrchr(path, '/');
+        *slash = '\0';
+        *ret = backup_files_name(path, slash + 1);
         return 0;
+}
+
+int backup_files_find_disk(Call *c, BackupFiles *ret, ManifestDisk *ret_disk)
+{
+        TRY(backup_files_find(c, ret));
+        TRY(json_struct_read(manifest_disk_fields, json_get(c->args, "disk"), ret_disk, c->err));
+        if (!manifest_slot_is_valid(ret_disk->slot))
+                return error_set_param(c->err, -EINVAL, "slot", MSG(INVALID_DISK_SLOT, "invalid name of a disk: '%s'"),
+                                       ret_disk->slot);
+        return 0;
+}
+
+BackupFiles backup_files_name(const char *directory, const char *manifest)
+{
+        return (BackupFiles) { .directory = xstrdup(directory),
+                               .manifest = xasprintf("%s/%s", directory, manifest),
+                               .stem = xasprintf("%s/%.*s", directory, (int) strcspn(manifest, "."), manifest) };
 }
 
 char *backup_files_name_disk(const BackupFiles *f, const char *slot, bool is_partial)
@@ -80,23 +102,14 @@ int backup_files_read_manifest(Call *c, const BackupFiles *f, Manifest *ret)
         return 0;
 }
 
-static int check_file_size(Call *c, const BackupFiles *f, const ManifestDisk *disk)
-{
-        AUTO(freep) char *path = backup_files_name_disk(f, disk->slot, false);
-        struct stat st;
-
-        if (lstat(path, &st) < 0)
-                return backup_files_fail_read(path, -errno, c->err);
-        if ((uint64_t) st.st_size != disk->file_size)
-                return error_set(c->err, -EBADMSG, MSG(BACKUP_FILE_HAS_SIZE, "%s has %ju bytes instead of %ju"), path,
-                                 (uintmax_t) st.st_size, (uintmax_t) disk->file_size);
-        return 0;
-}
-
 int backup_files_check(Call *c, const BackupFiles *f, const Manifest *m)
 {
-        VEC_EACH (disk, &m->disks)
-                TRY(check_file_size(c, f, disk));
+        VEC_EACH (disk, &m->disks) {
+                AUTO(backup_chain_deinit) BackupChain chain = backup_chain_list(f, disk, false);
+
+                VEC_EACH (file, &chain)
+                        TRY(backup_chain_check_size(file, c->err));
+        }
         VEC_EACH (file, &m->files) {
                 AUTO(freep) char *path = xasprintf("%s.%s", f->stem, manifest_file_kinds[file->kind]);
 
@@ -104,4 +117,70 @@ int backup_files_check(Call *c, const BackupFiles *f, const Manifest *m)
                         return backup_files_fail_read(path, -errno, c->err);
         }
         return 0;
+}
+
+static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t k = pread(*(int *) fd, buf, n, (off_t) offset);
+
+        return k < 0 ? -errno : k;
+}
+
+int backup_files_read_header(const char *path, int flags, ImageInfo *ret)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC | flags);
+
+        return fd < 0 ? -errno : image_qcow2_read(read_file, &fd, ret);
+}
+
+int backup_files_fail_write(Call *c, const char *path, int code)
+{
+        return error_set(c->err, code, MSG(CANNOT_WRITE, "can't write %s: %s"), path, strerror(-code));
+}
+
+int backup_files_create(Call *c, const char *path, const char *data, size_t len)
+{
+        AUTO(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, BACKUP_FILE_MODE);
+        int r = fd < 0 ? -errno : fs_write_all(fd, data, len);
+
+        if (r >= 0 && fsync(fd) < 0)
+                r = -errno;
+        if (r < 0)
+                return backup_files_fail_write(c, path, r);
+        (void) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        return 0;
+}
+
+int backup_files_remove(Call *c, const char *path)
+{
+        if (unlink(path) == 0 || errno == ENOENT)
+                return 0;
+        return error_set(c->err, -errno, MSG(CANNOT_REMOVE_BACKUP_FILE, "can't remove %s: %m"), path);
+}
+
+int backup_files_read_mark(Call *c, const BackupFiles *f)
+{
+        AUTO(freep) char *path = xasprintf("%s" GUEST_BACKUP_DAMAGED, f->manifest);
+        struct stat st;
+
+        if (lstat(path, &st) < 0)
+                return errno == ENOENT ? MARK_NONE : backup_files_fail_read(path, -errno, c->err);
+        return st.st_size > 0 ? MARK_INCOMPLETE : MARK_DAMAGED;
+}
+
+int backup_files_set_mark(Call *c, const BackupFiles *f, enum backup_mark mark)
+{
+        AUTO(freep) char *path = xasprintf("%s" GUEST_BACKUP_DAMAGED, f->manifest);
+        const char *text = mark == MARK_INCOMPLETE ? INCOMPLETE_TEXT : "";
+        const int present = TRY(backup_files_read_mark(c, f));
+
+        if (present == (int) mark || present == MARK_INCOMPLETE || fs_exists(f->manifest) == 0)
+                return 0;
+        TRY(backup_files_remove(c, path));
+        return mark == MARK_NONE ? 0 : backup_files_create(c, path, text, strlen(text));
+}
+
+void backup_format_checksum(uint64_t checksum, char ret[static MANIFEST_CHECKSUM_SIZE])
+{
+        (void) snprintf(ret, MANIFEST_CHECKSUM_SIZE, "%016" PRIx64, checksum);
 }

@@ -67,18 +67,10 @@ static int has_sidecar(const Listing *l, const BackupFiles *f, const char *endin
         return r < 0 ? backup_files_fail_read(path, r, l->call->err) : r;
 }
 
-static BackupFiles name_files(const Listing *l, const Found *found)
-{
-        const int length = (int) (strlen(found->file) - strlen(GUEST_BACKUP_EXTENSION));
-
-        return (BackupFiles) { .manifest = xasprintf("%s/%s", l->directory, found->file),
-                               .stem = xasprintf("%s/%.*s", l->directory, length, found->file) };
-}
-
 /* Appends a backup's row, and returns it in *ret. A backup whose manifest can't be understood gets none. */
 static int add_row(Listing *l, const Found *found, json_object **ret)
 {
-        AUTO(backup_files_deinit) BackupFiles f = name_files(l, found);
+        AUTO(backup_files_deinit) BackupFiles f = backup_files_name(l->directory, found->file);
         AUTO(manifest_deinit) Manifest m = { 0 };
         int r = backup_files_read_manifest(l->call, &f, &m);
 
@@ -94,6 +86,9 @@ static int add_row(Listing *l, const Found *found, json_object **ret)
         *ret = JSON_OBJECT(J_STRING("file", found->file), J_BOOL01("whole", r >= 0),
                            J_BOOL01("protected", is_protected), J_COPY("job", manifest),
                            J_COPY("freeze-failure", manifest), J_COPY("secrets", manifest));
+        VEC_EACH (disk, &m.disks)
+                if (disk->has_found_bypass)
+                        JSON_SET(*ret, J_STRING("bypass", disk->slot));
         json_array_append(l->rows, *ret);
         return 0;
 }
@@ -117,7 +112,7 @@ static void satisfy(json_object *wanted, const Found *found, json_object *row)
 
 static int add_stranger(Listing *l, const Found *found)
 {
-        AUTO(backup_files_deinit) BackupFiles f = name_files(l, found);
+        AUTO(backup_files_deinit) BackupFiles f = backup_files_name(l->directory, found->file);
         const bool is_protected = TRY(has_sidecar(l, &f, ".protected"));
 
         json_array_append(l->rows, JSON_OBJECT(J_STRING("file", found->file), J_BOOL01("protected", is_protected)));
@@ -130,6 +125,7 @@ static int add_stranger(Listing *l, const Found *found)
  * these guests, as far back as their jobs need, and with the name of each other guest's newest.
  *
  * A row is {"file", "whole"?, "protected"}, and has "job", "freeze-failure" and "secrets" as the manifest does.
+ * "bypass" is the slot of a disk in which the backup has found writes that bypassed QEMU.
  */
 int call_backup_list(Call *c)
 {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Implements the calls that begin, publish, discard and read a guest backup. call-backup-disk.c handles its disks.
+ * Implements the calls that begin, publish, discard and read a guest backup. call-backup-write.c and
+ * call-backup-disk.c handle its disks.
  *
  * A backup begins with a claim, a file that names the node that is writing. Two nodes may choose the same name at the
- * same time, and the claim keeps each from touching the other's files. The manifest gets its name last, so a backup
+ * same time, and the claim keeps each from touching the other's files. It also lists the layers that the backup
+ * builds on (backup-series.h). The manifest gets its name last, so a backup
  * with a manifest has all its files.
  *
  * -EBADMSG always means that the backup is damaged.
@@ -16,41 +18,13 @@
 #include "base/fs.h"
 #include "base/message.h"
 #include "base/try.h"
-#include "host/worker/backup-files.h"
+#include "host/worker/backup-chain.h"
+#include "host/worker/backup-series.h"
 #include "wire/backup-manifest.h"
 #include "wire/backup-name.h"
 #include "wire/json-literal.h"
 #include "wire/packed.h"
 #include "wire/protocol/frame.h"
-
-#define CLAIM ".claim"
-#define CLAIM_SIZE_MAX 256
-
-static int fail_write(Call *c, const char *path, int code)
-{
-        return error_set(c->err, code, MSG(CANNOT_WRITE, "can't write %s: %s"), path, strerror(-code));
-}
-
-/* Creates a file. Its pages are dropped from the cache, so that the next read shows what the storage has. */
-static int create_file(Call *c, const char *path, const char *data, size_t len)
-{
-        AUTO(closep) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, BACKUP_FILE_MODE);
-        int r = fd < 0 ? -errno : fs_write_all(fd, data, len);
-
-        if (r >= 0 && fsync(fd) < 0)
-                r = -errno;
-        if (r < 0)
-                return fail_write(c, path, r);
-        (void) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-        return 0;
-}
-
-static int remove_file(Call *c, const char *path)
-{
-        if (unlink(path) == 0 || errno == ENOENT)
-                return 0;
-        return error_set(c->err, -errno, MSG(CANNOT_REMOVE_BACKUP_FILE, "can't remove %s: %m"), path);
-}
 
 /* Returns 1 if the backup has its manifest, 0 if not, or an error. */
 static int is_published(Call *c, const BackupFiles *f)
@@ -78,18 +52,69 @@ static int read_checked(Call *c, const char *path, const ManifestFile *file, cha
 
 /* --- beginning and discarding */
 
+static int write_claim(Call *c, const BackupFiles *f, const Manifest *parent)
+{
+        AUTO(freep) char *claim = xasprintf("%s" BACKUP_CLAIM, f->stem);
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        strbuf_adds(&text, c->target->host->node);
+        VEC_EACH (disk, &parent->disks)
+                VEC_EACH (layer, &disk->layers)
+                        strbuf_addf(&text, "\n%s", layer->file);
+        alloc_check(strbuf_error(&text) >= 0);
+        if (mkdir(f->directory, 0755) < 0 && errno != EEXIST)
+                return backup_files_fail_write(c, f->directory, -errno);
+        TRY(backup_files_create(c, claim, text.data, text.len));
+        return TRY(is_published(c, f)) ? backup_files_fail_write(c, f->manifest, -EEXIST) : 0;
+}
+
+/*
+ * Claims the backup's name. With "incremental", it also claims the layers of the backup to build on. If there is one,
+ * the reply has its "file", its "manifest", and the slots whose chains are "damaged".
+ */
 int call_backup_begin(Call *c)
 {
         AUTO(backup_files_deinit) BackupFiles f = { 0 };
-        const char *node = c->target->host->node;
-        AUTO(freep) char *claim = NULL;
+        AUTO(backup_parent_deinit) BackupParent parent = { 0 };
 
         TRY(backup_files_find(c, &f));
-        claim = xasprintf("%s" CLAIM, f.stem);
-        if (mkdir(f.directory, 0755) < 0 && errno != EEXIST)
-                return fail_write(c, f.directory, -errno);
-        TRY(create_file(c, claim, node, strlen(node)));
-        return TRY(is_published(c, &f)) ? fail_write(c, f.manifest, -EEXIST) : 0;
+        if (json_get_bool(c->args, "incremental", false))
+                TRY(backup_series_find_parent(c, &f, &parent));
+        (void) fault_point("backup.parent-found");
+        TRY(write_claim(c, &f, &parent.manifest));
+        if (!parent.file || !TRY(backup_series_has_file(c, &f, parent.file)))
+                return 0;
+        AUTO_JSON *reply =
+                JSON_OBJECT(J_STRING("file", parent.file), J_VALUE("damaged", json_array()),
+                            J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &parent.manifest))));
+        VEC_EACH (slot, &parent.damaged)
+                json_array_append(json_get(reply, "damaged"), json_string(*slot));
+        strbuf_adds(c->reply, json_text(reply));
+        return 0;
+}
+
+/* Removes the guest's spare layers. Replies with the bytes of this backup's layers that are "kept", and a "warning". */
+static void sweep_layers(Call *c, const BackupFiles *f)
+{
+        const SweepResult result = backup_series_sweep(c, f);
+        AUTO(freep) char *warning = NULL;
+
+        if (result.why.code < 0)
+                warning = xasprintf(MSG(SPARE_LAYERS_STAY, "layers that no backup may need stay for now: %s"),
+                                    result.why.text);
+        if (!warning && result.kept_bytes == 0)
+                return;
+        AUTO_JSON *reply = JSON_OBJECT(J_UINT("kept", result.kept_bytes), J_STRING("warning", warning));
+        strbuf_adds(c->reply, json_text(reply));
+}
+
+int call_backup_freed(Call *c)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+
+        TRY(backup_files_find(c, &f));
+        sweep_layers(c, &f);
+        return 0;
 }
 
 static int remove_unpublished(Call *c, const BackupFiles *f)
@@ -102,13 +127,13 @@ static int remove_unpublished(Call *c, const BackupFiles *f)
         VEC_EACH (name, &names) {
                 AUTO(freep) char *path = xasprintf("%s/%s", f->directory, *name);
 
-                if (guest_backup_has_file(strrchr(f->manifest, '/') + 1, *name) && !str_ends_with(*name, CLAIM))
-                        TRY(remove_file(c, path));
+                if (guest_backup_has_file(strrchr(f->manifest, '/') + 1, *name) && !str_ends_with(*name, BACKUP_CLAIM))
+                        TRY(backup_files_remove(c, path));
         }
         return 0;
 }
 
-/* Removes this node's claim, and also its files unless the backup was published. */
+/* Removes this node's claim, and also its files unless the backup was published. Replies as sweep_layers(). */
 int call_backup_discard(Call *c)
 {
         AUTO(backup_files_deinit) BackupFiles f = { 0 };
@@ -116,34 +141,36 @@ int call_backup_discard(Call *c)
         int r;
 
         TRY(backup_files_find(c, &f));
-        claim = xasprintf("%s" CLAIM, f.stem);
+        claim = xasprintf("%s" BACKUP_CLAIM, f.stem);
         draft = xasprintf("%s" BACKUP_PARTIAL, f.manifest);
-        r = fs_read_file(claim, CLAIM_SIZE_MAX, &owner, NULL);
+        r = fs_read_file(claim, MANIFEST_SIZE_MAX, &owner, NULL);
         if (r == -ENOENT || r == -ENOTDIR)
                 return 0;
         if (r < 0)
                 return backup_files_fail_read(claim, r, c->err);
         if (!*owner) /* the storage was full, or the worker died before it could write the node's name */
-                return remove_file(c, claim);
+                return backup_files_remove(c, claim);
+        owner[strcspn(owner, "\n")] = '\0';
         if (!str_eq(owner, c->target->host->node))
                 return 0;
         /* The draft goes first, because an earlier worker that hangs might still publish it. */
-        TRY(remove_file(c, draft));
+        TRY(backup_files_remove(c, draft));
         if (!TRY(is_published(c, &f)))
                 TRY(remove_unpublished(c, &f));
-        return remove_file(c, claim);
+        TRY(backup_files_remove(c, claim));
+        sweep_layers(c, &f);
+        return 0;
 }
 
 /* --- publishing */
 
-static int give_name(Call *c, const char *path)
+static int give_name(Call *c, const char *partial, const char *path)
 {
-        AUTO(freep) char *partial = xasprintf("%s" BACKUP_PARTIAL, path);
         int r = rename(partial, path) < 0 ? -errno : fs_fsync_dir_of(path);
 
         if (r >= 0 || r == -EINVAL) /* some network file systems can't sync a directory */
                 r = fault_point("backup.renamed");
-        return r < 0 ? fail_write(c, path, r) : 0;
+        return r < 0 ? backup_files_fail_write(c, path, r) : 0;
 }
 
 /* Writes a file, reads it back, and gives it its name. *ret gets its digest. */
@@ -152,9 +179,9 @@ static int publish_file(Call *c, const char *path, const char *data, size_t len,
         AUTO(freep) char *partial = xasprintf("%s" BACKUP_PARTIAL, path), *found = NULL;
 
         digest_sha1_hex(data, len, ret->sha1);
-        TRY(create_file(c, partial, data, len));
+        TRY(backup_files_create(c, partial, data, len));
         TRY(read_checked(c, partial, ret, &found, &len));
-        return give_name(c, path);
+        return give_name(c, partial, path);
 }
 
 static int read_attachment(Call *c, json_object **ret)
@@ -186,13 +213,22 @@ static int publish_small_files(Call *c, const BackupFiles *f, Manifest *m)
         return 0;
 }
 
+static int publish_disk(Call *c, const BackupFiles *f, const ManifestDisk *disk)
+{
+        AUTO(backup_chain_deinit) BackupChain chain = backup_chain_list(f, disk, false);
+        AUTO(freep) char *partial = backup_files_name_disk(f, disk->slot, true);
+
+        TRY(give_name(c, partial, chain.items[chain.n - 1].path));
+        return backup_chain_check(&chain, disk->size, c->err);
+}
+
 /* Lists show a backup's notes. */
 static int write_notes(Call *c, const BackupFiles *f, const char *freeze_failure)
 {
         AUTO(freep) char *path = xasprintf("%s.notes", f->manifest);
         AUTO(freep) char *text = xasprintf("not frozen: %s", freeze_failure);
 
-        return create_file(c, path, text, strlen(text));
+        return backup_files_create(c, path, text, strlen(text));
 }
 
 /*
@@ -209,11 +245,8 @@ int call_backup_publish(Call *c)
         TRY(backup_files_find(c, &f));
         TRY(json_struct_read(manifest_fields, json_get(c->args, "manifest"), &m, c->err));
         TRY(publish_small_files(c, &f, &m));
-        VEC_EACH (disk, &m.disks) {
-                AUTO(freep) char *path = backup_files_name_disk(&f, disk->slot, false);
-
-                TRY(give_name(c, path));
-        }
+        VEC_EACH (disk, &m.disks)
+                TRY(publish_disk(c, &f, disk));
         if (m.freeze_failure)
                 TRY(write_notes(c, &f, m.freeze_failure));
         complete = json_checked(json_struct_new(manifest_fields, &m));
@@ -235,7 +268,10 @@ static int add_small_file(Call *c, const BackupFiles *f, const ManifestFile *fil
         return 0;
 }
 
-/* Replies with "manifest" and "files", as they were published. Checks everything except the content of the disks. */
+/*
+ * Replies with "manifest" and "files", as they were published, and says whether the backup is "incomplete". Checks
+ * everything except the content of the disks.
+ */
 int call_backup_read(Call *c)
 {
         AUTO(backup_files_deinit) BackupFiles f = { 0 };
@@ -247,21 +283,27 @@ int call_backup_read(Call *c)
         TRY(backup_files_check(c, &f, &m));
         VEC_EACH (file, &m.files)
                 TRY(add_small_file(c, &f, file, json_get(reply, "files")));
-        JSON_SET(reply, J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &m))));
+        const bool is_incomplete = TRY(backup_files_read_mark(c, &f)) == MARK_INCOMPLETE;
+        JSON_SET(reply, J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &m))),
+                 J_BOOL01("incomplete", is_incomplete));
         strbuf_adds(c->reply, json_text(reply));
         return 0;
 }
 
-/* Records the result of a verification, which the argument "damaged" has. */
+/*
+ * Records the result of a verification, which the argument "damaged" has. Damage also marks the guest's other backups
+ * that lack a file or need the "layer". With "incomplete", marks the tracked backups from that layer on instead.
+ */
 int call_backup_mark(Call *c)
 {
         AUTO(backup_files_deinit) BackupFiles f = { 0 };
-        AUTO(freep) char *mark = NULL;
-        const bool is_damaged = json_get_bool(c->args, "damaged", true);
+        const char *layer = json_get_string(c->args, "layer");
 
         TRY(backup_files_find(c, &f));
-        mark = xasprintf("%s" GUEST_BACKUP_DAMAGED, f.manifest);
-        if ((fs_exists(mark) > 0) == is_damaged || !TRY(is_published(c, &f)))
-                return 0;
-        return is_damaged ? create_file(c, mark, "", 0) : remove_file(c, mark);
+        if (json_get_bool(c->args, "incomplete", false))
+                return backup_series_mark_incomplete(c, &f, layer);
+        if (!json_get_bool(c->args, "damaged", true))
+                return backup_files_set_mark(c, &f, MARK_NONE);
+        TRY(backup_files_set_mark(c, &f, MARK_DAMAGED));
+        return backup_series_mark_damaged(c, &f, layer);
 }

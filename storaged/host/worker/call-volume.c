@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "wire/backup-name.h"
 #include "wire/space.h"
 #include "wire/volname.h"
 
@@ -42,7 +43,9 @@ int call_free(Call *c)
         struct storaged_volname vol;
         int r = call_volume(c, &vol);
 
-        return r < 0 ? r : c->ops->free(c->self, &vol, c->err);
+        if (r >= 0)
+                r = c->ops->free(c->self, &vol, c->err);
+        return r >= 0 && str_eq(vol.format, GUEST_BACKUP_FORMAT) ? call_backup_freed(c) : r;
 }
 
 int call_resize(Call *c)

@@ -142,9 +142,13 @@ int call_backup_discard(Call *c);
 int call_backup_read(Call *c);
 int call_backup_mark(Call *c);
 int call_backup_list(Call *c);
+/* Ends the call "free" of a guest backup: removes the layers that no other backup needs. */
+int call_backup_freed(Call *c);
+
+/* call-backup-write.c */
+int call_backup_write(Call *c);
 
 /* call-backup-disk.c */
-int call_backup_write(Call *c);
 int call_backup_check(Call *c);
 int call_backup_send(Call *c);
 

@@ -15,6 +15,7 @@
  */
 #include "host/worker/copy.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/mman.h>
@@ -25,12 +26,14 @@
 #include "base/fault.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "host/worker/block-map.h"
 #include "host/worker/space-count.h"
 
 #define THREADS 8
 #define THREADS_READING_BACK 4
 #define FLUSH_EVERY (64u << 20)
 #define OFFLOAD_MAX (32u << 20) /* the size of a server-side copy; large, as only one runs at a time */
+#define SHORT_RUN (512u << 10)  /* reading this much costs less than asking whether it is a hole */
 #define IDLE UINT64_MAX
 
 typedef struct Engine Engine;
@@ -200,9 +203,7 @@ static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret
 
 static bool is_changed(const Copy *c, uint64_t offset)
 {
-        uint64_t block = offset / COPY_BLOCK;
-
-        return !c->changed || offset >= c->mapped || (c->changed[block / NBBY] >> block % NBBY & 1);
+        return !c->changed || offset >= c->mapped || block_map_has(c->changed, offset / c->block);
 }
 
 /* Returns where the run of changed or unchanged blocks at `offset` ends. The caller holds take_mutex. */
@@ -213,10 +214,18 @@ static uint64_t find_change_end(Pass *p, uint64_t offset)
         if (!c->changed || offset >= c->mapped)
                 return UINT64_MAX;
         if (offset >= p->change_end)
-                for (p->change_end = offset;
-                     p->change_end < c->mapped && is_changed(c, p->change_end) == is_changed(c, offset);)
-                        p->change_end += COPY_BLOCK;
+                p->change_end =
+                        block_map_find_run_end(c->changed, offset / c->block, howmany(c->mapped, c->block)) * c->block;
         return p->change_end;
+}
+
+/* Returns whether a run of changed blocks is read without looking for holes. Nothing is written for equal zeroes. */
+static bool is_short_run(const Pass *p, uint64_t n)
+{
+        const Copy *c = p->engine->copy;
+        const bool may_read_holes = !p->target || c->changes;
+
+        return c->changed && may_read_holes && !p->source->is_sequential && n <= SHORT_RUN;
 }
 
 static int cut_piece(Pass *p, Piece *k)
@@ -230,6 +239,10 @@ static int cut_piece(Pass *p, Piece *k)
 
         if (!is_changed(e->copy, at)) {
                 *k = (Piece) { PIECE_SKIPPED, at, limit - at };
+                return 0;
+        }
+        if (is_short_run(p, limit - at)) {
+                *k = (Piece) { PIECE_DATA, at, MIN(limit, chunk_end) - at };
                 return 0;
         }
         TRY(find_hole_end(p, p->source, &p->source_run, at, &hole_end));
@@ -260,7 +273,7 @@ static int read_source(Thread *t, size_t n, uint64_t offset)
 {
         Pass *p = t->pass;
         Disk *d = p->source;
-        size_t part = part_of(d, n, offset);
+        size_t part = part_of(d, n, offset), padded = roundup(n, p->engine->copy->block);
         int r;
 
         /*
@@ -268,11 +281,11 @@ static int read_source(Thread *t, size_t n, uint64_t offset)
          * the cache despite O_DIRECT.
          */
         if (!p->target && (d->is_file || d->is_device))
-                disk_drop_cache(d, roundup(n, COPY_BLOCK), offset);
+                disk_drop_cache(d, padded, offset);
         r = part > 0 ? d->ops->read(d, t->data, part, offset) : 0;
         if (r >= 0 && d->ops->evict)
                 r = d->ops->evict(d, part, offset, false);
-        memset(t->data + part, 0, roundup(n, COPY_BLOCK) - part);
+        memset(t->data + part, 0, padded - part);
         return fail(p->engine, r, d, false, offset);
 }
 
@@ -345,11 +358,12 @@ static int take_piece(Thread *t, Piece *k)
 /* --- hashing, comparing and writing one piece of the disk */
 
 /*
- * Returns whether the target is compared before a write. If the changes are known, comparing costs more than it saves.
+ * Returns whether the target is compared before a write. If the changes are known, comparing costs more than it saves,
+ * unless the caller wants the differences.
  */
 static bool is_compared(const Copy *c)
 {
-        return c->content == COPY_TO_EARLIER && !c->changed;
+        return c->content == COPY_TO_EARLIER && (!c->changed || c->changes);
 }
 
 static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
@@ -417,6 +431,33 @@ static int wait_for_turn(Thread *t)
         return e->result;
 }
 
+/* Adds the differing blocks from `at` to `end` in the thread's buffers to the changes. They begin at `offset`. */
+static void sum_changes(Thread *t, const Piece *k, size_t at, size_t end, uint64_t offset)
+{
+        const Copy *c = t->pass->engine->copy;
+        const size_t n = roundup(end - at, HASHED_BLOCK);
+
+        memset(t->data + end, 0, at + n - end);
+        memset(t->old + end, 0, at + n - end);
+        c->changes->new_checksum ^= checksum_range(c->sum.kind, t->data + at, n, offset);
+        if (!k->is_target_zero)
+                c->changes->old_checksum ^= checksum_range(c->sum.kind, t->old + at, n, offset);
+        c->changes->n_blocks += n / HASHED_BLOCK;
+        for (size_t i = 0; c->changes->expected && i < n; i += HASHED_BLOCK)
+                c->changes->n_unexpected += !block_map_has(c->changes->expected, (offset + i) / HASHED_BLOCK);
+}
+
+static int write_difference(Thread *t, const Piece *k, size_t at, size_t end, uint64_t offset)
+{
+        Engine *e = t->pass->engine;
+
+        if (e->copy->changes)
+                sum_changes(t, k, at, end, offset);
+        if (e->copy->changed || e->copy->changes)
+                return write_sparsely(e, t->pass->target, t->data + at, end - at, offset);
+        return write_range(e, t->pass->target, t->data + at, end - at, offset);
+}
+
 /* Writes the n bytes in the buffer, which belong to `offset`. */
 static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
 {
@@ -436,8 +477,7 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
                 for (end = at; end < part && grain_differs(t, k, MIN(grain, part - end), end);)
                         end = MIN(end + grain, part);
                 if (end > at)
-                        r = (e->copy->changed ? write_sparsely : write_range)(e, d, t->data + at, end - at,
-                                                                              offset + at);
+                        r = write_difference(t, k, at, end, offset + at);
         }
         return fail(e, r, d, true, offset);
 }
@@ -445,7 +485,7 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
 /* Adds the n bytes in the thread's buffer, which belong to `offset`, to the piece's checksum. */
 static void sum_buffer(const Thread *t, Piece *k, size_t n, uint64_t offset)
 {
-        k->checksum ^= checksum_range(t->pass->engine->copy->sum.kind, t->data, roundup(n, COPY_BLOCK), offset);
+        k->checksum ^= checksum_range(t->pass->engine->copy->sum.kind, t->data, roundup(n, HASHED_BLOCK), offset);
 }
 
 /* Begins the piece's checksum with the blocks that the storage can hash itself, and counts them in k->hashed. */
@@ -718,8 +758,11 @@ static void use_clusters(const Copy *c)
 
 int copy_run(Copy *c, struct storaged_error *err)
 {
+        if (c->block == 0)
+                c->block = COPY_BLOCK;
+        assert(!c->changes || (c->content == COPY_TO_EARLIER && c->grain == HASHED_BLOCK && c->block == HASHED_BLOCK));
         Engine e = { .copy = c,
-                     .unit = MAX(c->grain, COPY_BLOCK),
+                     .unit = MAX(c->grain, c->block),
                      .space_error = STORAGED_ERROR_INIT,
                      .mutex = PTHREAD_MUTEX_INITIALIZER,
                      .check_goes = PTHREAD_COND_INITIALIZER };

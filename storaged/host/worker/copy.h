@@ -31,6 +31,16 @@ typedef struct CopySum {
         ChecksumKind kind;
 } CopySum;
 
+/* The blocks, of HASHED_BLOCK bytes, in which a target differed from its source. */
+typedef struct CopyChanges {
+        const uint8_t *expected; /* an optional map of the blocks that are known to have been written */
+
+        /* The remaining members are results. */
+        _Atomic uint64_t n_blocks;
+        _Atomic uint64_t n_unexpected;
+        _Atomic uint64_t old_checksum, new_checksum; /* of only those blocks */
+} CopyChanges;
+
 typedef struct Copy {
         Disk *source, *target; /* without a target, the source is only read */
         CopyContent content;
@@ -43,11 +53,17 @@ typedef struct Copy {
         bool wants_checksum;  /* compute the source's checksum into `sum` */
         bool wants_read_back; /* read the target back, as far as possible while it is written */
         /*
-         * An optional bitmap with a bit for each COPY_BLOCK of the first `mapped` bytes. A block whose bit is clear is
-         * neither read nor summed.
+         * An optional map (block-map.h) of the first `mapped` bytes. A block whose bit is clear is neither read nor
+         * summed.
          */
         const uint8_t *changed;
         uint64_t mapped;
+        size_t block; /* the size of the blocks in `changed`: HASHED_BLOCK, or 0 for COPY_BLOCK */
+        /*
+         * If this is set, the changed blocks are compared, too, and the differences are summed up here. It needs
+         * COPY_TO_EARLIER, and HASHED_BLOCK as `grain` and `block`.
+         */
+        CopyChanges *changes;
         CopySum sum; /* the copy begins at sum.offset, which must be a multiple of COPY_BLOCK for a checksum */
 
         /* The remaining members are results, which copy_run() sets. */

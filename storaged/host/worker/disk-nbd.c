@@ -22,6 +22,7 @@
 #include "base/libnbd.h"
 #include "base/message.h"
 #include "base/str.h"
+#include "host/worker/block-map.h"
 #include "host/worker/clusters.h"
 #include "wire/image/image.h"
 #include "wire/json.h"
@@ -221,11 +222,12 @@ static void mark_range(void *userdata, uint64_t offset, uint64_t end)
         const LayerMap *m = userdata;
 
         for (uint64_t at = offset / m->block; at * m->block < MIN(end, m->size); at++)
-                m->bits[at / NBBY] |= (uint8_t) (1u << at % NBBY);
+                block_map_set(m->bits, at);
 }
 
-/* Marks the extents of the top layer, whose depth is 1. The depth is 0 where no layer has data. */
-static int on_depths(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
+/* Marks the extents with the status 1. That is the depth of an image's top layer, and also the flag for dirty blocks.
+ */
+static int on_status(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
 {
         LayerMap *m = userdata;
 
@@ -239,20 +241,20 @@ static int on_depths(void *userdata, const char *context, uint64_t offset, uint3
         return 0;
 }
 
-uint8_t *disk_map_top_layer(const Disk *d, size_t block)
+uint8_t *disk_map_context(const char *socket, const char *export_name, const char *context, uint64_t size, size_t block)
 {
-        char socket[DISK_SOCKET_MAX];
-        struct nbd_handle *h = disk_get_socket(d, socket) ? nbd.create() : NULL;
-        AUTO(freep) uint8_t *bits = h ? calloc(d->size / block / NBBY + 1, 1) : NULL;
-        LayerMap m = { bits, block, .size = d->size };
-        bool goes_on =
-                bits && nbd.add_meta_context(h, "qemu:allocation-depth") >= 0 && nbd.connect_unix(h, socket) >= 0;
+        struct nbd_handle *h = nbd.create();
+        AUTO(freep) uint8_t *bits = h ? block_map_new(size, block) : NULL;
+        LayerMap m = { bits, block, .size = size };
+        const bool is_prepared =
+                bits && nbd.add_meta_context(h, context) >= 0 && nbd.set_export_name(h, export_name) >= 0;
+        bool goes_on = is_prepared && nbd.connect_unix(h, socket) >= 0 && nbd.get_size(h) >= (int64_t) size;
 
         while (goes_on && m.done < m.size) {
                 uint64_t at = m.done;
 
                 goes_on = nbd.block_status(h, MIN(m.size - at, EXTENT_MAX), at,
-                                           (nbd_extent_callback) { .callback = on_depths, .user_data = &m }, 0) >= 0 &&
+                                           (nbd_extent_callback) { .callback = on_status, .user_data = &m }, 0) >= 0 &&
                           m.done > at;
         }
         if (h) {
@@ -260,6 +262,14 @@ uint8_t *disk_map_top_layer(const Disk *d, size_t block)
                 nbd.close(h);
         }
         return goes_on ? TAKE(bits) : NULL;
+}
+
+uint8_t *disk_map_top_layer(const Disk *d, size_t block)
+{
+        char socket[DISK_SOCKET_MAX];
+
+        return disk_get_socket(d, socket) ? disk_map_context(socket, "", "qemu:allocation-depth", d->size, block)
+                                          : NULL;
 }
 
 static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
@@ -276,7 +286,7 @@ static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block)
 {
         AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-        AUTO(freep) uint8_t *bits = fd < 0 ? NULL : calloc(d->size / block / NBBY + 1, 1);
+        AUTO(freep) uint8_t *bits = fd < 0 ? NULL : block_map_new(d->size, block);
         LayerMap m = { bits, block, .size = d->size };
 
         if (!bits || posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) != 0 ||

@@ -128,6 +128,9 @@ bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
  * frees the bitmap.
  */
 uint8_t *disk_map_top_layer(const Disk *d, size_t block);
+/* Likewise for the blocks to which an NBD server gives the status 1 in a context, such as that of a dirty bitmap. */
+uint8_t *disk_map_context(const char *socket, const char *export_name, const char *context, uint64_t size,
+                          size_t block);
 /* Returns a bitmap of the blocks that may differ between two states in the file d->name; see image_qcow2_changes(). */
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block);
 /* Opens an image through a socket from disk_get_socket(). */

@@ -14,6 +14,7 @@
 #include "core/volume/access.h"
 #include "modules/guest-backup/active.h"
 #include "modules/guest-backup/exclusion.h"
+#include "modules/guest-backup/increment.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/stopped.h"
@@ -36,6 +37,7 @@ typedef struct Backup {
         json_object *description; /* the helper's answer to "backup-describe" */
         PullBackup pull;
         Limit *limit;
+        Increment increment;
         Manifest manifest;
         char *volid;
 } Backup;
@@ -53,6 +55,7 @@ static void backup_deinit(Backup *b)
         inventory_deinit(&b->guests);
         json_object_put(b->description);
         (void) limit_free(b->limit);
+        increment_deinit(&b->increment);
         manifest_deinit(&b->manifest);
         free(b->volid);
 }
@@ -167,7 +170,7 @@ static int choose_name(Job *j, Backup *b, struct storaged_error *err)
         while ((m->time = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC)) == state->last_time)
                 TRY(job_sleep(j, 100 * USEC_PER_MSEC, err));
         state->last_time = m->time;
-        m->version = MANIFEST_VERSION;
+        m->version = MANIFEST_VERSION_PLAIN;
         m->job = xstrdup(b->spec->job ?: MANIFEST_BY_HAND);
         m->name = xstrdup(b->guest->name);
         m->node = xstrdup(job_get_core(j)->node);
@@ -182,25 +185,44 @@ static int choose_name(Job *j, Backup *b, struct storaged_error *err)
 
 /* --- copying the disks */
 
-static int copy_disk(Job *j, Backup *b, json_object *disk, struct storaged_error *err)
+/* *ret is the answer of the call "backup_write". */
+static int write_disk(Job *j, Backup *b, json_object *disk, json_object **ret, struct storaged_error *err)
 {
-        AUTO(backup_call_deinit)
-        BackupCall write = { "backup_write", b->volid, JSON_OBJECT(J_COPY("slot", disk)), .limit = b->limit };
-        ManifestDisk written = { 0 };
+        AUTO(backup_call_deinit) BackupCall write = { "backup_write", b->volid, .limit = b->limit };
 
-        job_log(j, "copying %s", json_get_string(disk, "slot"));
+        TRY(job_increment_plan_disk(j, &b->increment, disk, &write.args, err));
         if (b->guest->is_running) {
                 JSON_SET(write.args, J_VALUE("source", JSON_OBJECT(J_STRING("socket", b->pull.socket))));
                 TRY(job_backup_copy(j, &write, err));
         } else {
                 TRY(job_stopped_copy_disk(j, b->guest, disk, &write, err));
         }
-        TRY(json_struct_read(manifest_disk_fields, write.answer, &written, err));
-        (void) snprintf(written.format, sizeof(written.format), "%s", json_get_string(disk, "format"));
-        written.is_encrypted = json_get(disk, "encrypted");
-        if (written.is_encrypted)
-                b->manifest.version = MANIFEST_VERSION_ENCRYPTED;
+        *ret = TAKE(write.answer);
+        return 0;
+}
+
+static int copy_disk(Job *j, Backup *b, json_object *disk, struct storaged_error *err)
+{
+        const char *slot = json_get_string(disk, "slot");
+        AUTO_JSON *answer = NULL;
+        ManifestDisk written = { 0 };
+
+        job_log(j, "copying %s", slot);
+        TRY(write_disk(j, b, disk, &answer, err));
+        if (json_get(answer, "parent-error")) {
+                job_log(j, "warning: %s can't build on the previous backup: %s", slot,
+                        json_get_string(answer, "parent-error"));
+                json_object_put(TAKE(answer));
+                increment_reject_parent(&b->increment, slot);
+                TRY(write_disk(j, b, disk, &answer, err));
+        }
+        TRY(json_struct_read(manifest_disk_fields, json_get(answer, "disk"), &written, err));
         VEC_APPEND(&b->manifest.disks, written);
+        if (written.is_encrypted || written.layers.n > 0)
+                b->manifest.version = MANIFEST_VERSION;
+        if (written.layers.n > 0)
+                job_log(j, "%s: %s, because %s; added %.1f MiB", slot, backup_methods[written.method],
+                        backup_reason_to_text(written.reason), (double) written.file_size / (1 << 20));
         return 0;
 }
 
@@ -232,6 +254,7 @@ static int copy_running(Job *j, Backup *b, struct storaged_error *err)
 
         JSON_EACH (disk, json_get(b->description, "disks")) {
                 TRY(check_not_changing(j, disk, err));
+                TRY(job_increment_begin_bitmap(j, &b->increment, json_get_string(disk, "slot"), err));
                 json_array_append(slots, json_string(json_get_string(disk, "slot")));
         }
         if (json_count_rows(slots) == 0)
@@ -275,17 +298,17 @@ static int publish(Job *j, const Backup *b, struct storaged_error *err)
 
 static int write_backup(Job *j, Backup *b, struct storaged_error *err)
 {
-        AUTO(backup_call_deinit) BackupCall begin = { "backup_begin", b->volid };
-
-        TRY(job_backup_call(j, &begin, err));
+        b->increment = (Increment) { b->spec->chain, b->guest, b->volid };
+        TRY(job_increment_claim(j, &b->increment, err));
         (void) fault_point("backup.claimed");
         task_set_phase(job_get_task(j), "copying");
         TRY(b->guest->is_running ? copy_running(j, b, err) : copy_stopped(j, b, err));
         let_go_of_guest(b);
         (void) fault_point("backup.copied");
         VEC_EACH (disk, &b->manifest.disks)
-                TRY(job_stored_backup_verify_disk(j, b->volid, disk, true, b->limit, err));
+                TRY(job_stored_backup_read_back(j, b->volid, disk, b->limit, err));
         (void) fault_point("backup.verified");
+        job_increment_mark_earlier(j, &b->increment, &b->manifest, b->limit);
         return publish(j, b, err);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 /* Makes one backup of a libvirt guest of this node. */
 #include "core/job/job.h"
+#include "modules/guest-backup/method.h"
 
 /* The texts are borrowed. */
 typedef struct BackupSpec {
@@ -11,6 +12,7 @@ typedef struct BackupSpec {
         const char *excluded; /* the slots of disks to leave out, separated by commas; or NULL */
         int64_t bwlimit;      /* as in LimitSpec */
         const char *job;      /* NULL by hand. A job's backup gives way to a migration or a shutdown of the guest */
+        ChainOptions chain;
 } BackupSpec;
 
 /* Fails if this node can't make such a backup now, whichever guest it is of. Does no I/O. */

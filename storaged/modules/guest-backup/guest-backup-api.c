@@ -29,7 +29,7 @@ static int permit_backup(const Request *r, struct storaged_error *err)
 
 static int run_backup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        BackupSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET };
+        BackupSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET, .chain = CHAIN_OPTIONS_DEFAULT };
         AUTO(freep) char *guest = NULL;
 
         PARAMS_DECODE(&r->params, r->route->params, BackupSpec, &spec);
@@ -45,6 +45,9 @@ static const ParamSpec backup_params[] = {
                .flags = PARAM_REQUIRED, .complete = "storage"),
         OPTION(BackupSpec, excluded, "exclude-disks", PARAM_STRING, "Disks to leave out, such as vdb.",
                .flags = PARAM_LIST),
+        OPTION_INTEGER(BackupSpec, chain.length, "chain", 1, MANIFEST_LAYERS_MAX, CHAIN_TEXT " Default: 1."),
+        OPTION_INTEGER(BackupSpec, chain.compare_every, "compare-every", 1, COMPARE_EVERY_MAX, COMPARE_EVERY_TEXT),
+        OPTION(BackupSpec, chain.is_compressed, "compress", PARAM_BOOLEAN, COMPRESS_TEXT),
         OPTION_INTEGER(BackupSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
         { 0 },
 };

@@ -176,6 +176,9 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
                         value = params_get_bool(&r->params, spec->name, false) ? "1" : "0";
                 JSON_SET(pairs, J_STRING(spec->name, value));
         }
+        /* A job without this key is from 0.6.0, whose manual promises files that stand alone. */
+        if (r->route->op == BACKUP_JOB_ADD && !json_get(pairs, "chain"))
+                JSON_SET(pairs, J_INT("chain", CHAIN_LENGTH_OF_NEW_JOB));
         /* As in Proxmox VE, each way to select guests replaces the other. */
         if (json_get(pairs, "vmid") && !json_get(pairs, "all"))
                 alloc_check(json_add(pairs, "all", NULL) >= 0);
@@ -250,6 +253,11 @@ static int permit_all_guests(const Request *r, struct storaged_error *err)
           .description = "Only the guests that are on this node." }, \
         { .name = "prune-backups", \
           .description = "What to keep, such as keep-daily=7,keep-weekly=4; default: the storage's rule." }, \
+        { .name = "chain", .type = PARAM_INTEGER, .min = 1, .max = MANIFEST_LAYERS_MAX, \
+          .description = CHAIN_TEXT " A new job gets 30." }, \
+        { .name = "compare-every", .type = PARAM_INTEGER, .min = 1, .max = COMPARE_EVERY_MAX, \
+          .description = COMPARE_EVERY_TEXT }, \
+        { .name = "compress", .type = PARAM_BOOLEAN, .description = COMPRESS_TEXT }, \
         BWLIMIT_PARAM, \
         { .name = "overdue-after", .type = PARAM_INTEGER, .min = 0, .max = 525600, \
           .description = "Minutes that a backup may be late before an alarm is raised; default: 360." }, \

@@ -83,6 +83,27 @@ static int read_selection(BackupJob *job, struct storaged_error *err)
         return 0;
 }
 
+static int read_count(const BackupJob *job, const char *key, int64_t max, int64_t *value, struct storaged_error *err)
+{
+        AUTO(freep) char *wanted = xasprintf("number from 1 to %jd", (intmax_t) max);
+
+        if (read_number(job, key, value, err) < 0 || *value < 1 || *value > max)
+                return fail_value(job, key, wanted, err);
+        return 0;
+}
+
+/* Proxmox VE names an algorithm in `compress`. Each of them turns ours on. */
+static int read_chain_options(BackupJob *job, struct storaged_error *err)
+{
+        const char *algorithm = json_get_string(job->pairs, "compress");
+
+        job->chain = (ChainOptions) CHAIN_OPTIONS_DEFAULT;
+        TRY(read_count(job, "chain", MANIFEST_LAYERS_MAX, &job->chain.length, err));
+        TRY(read_count(job, "compare-every", COMPARE_EVERY_MAX, &job->chain.compare_every, err));
+        job->chain.is_compressed = str_eq(algorithm, "zstd") || str_eq(algorithm, "gzip") || str_eq(algorithm, "lzo");
+        return job->chain.is_compressed ? 0 : read_flag(job, "compress", &job->chain.is_compressed, err);
+}
+
 static int read_job(BackupJob *job, struct storaged_error *err)
 {
         int64_t grace_minutes = BACKUP_JOB_GRACE_MINUTES;
@@ -105,6 +126,7 @@ static int read_job(BackupJob *job, struct storaged_error *err)
         TRY(read_number(job, "bwlimit", &job->bwlimit, err));
         TRY(read_number(job, "overdue-after", &grace_minutes, err));
         job->grace_s = grace_minutes * 60;
+        TRY(read_chain_options(job, err));
         return read_selection(job, err);
 }
 
@@ -112,31 +134,15 @@ static int read_job(BackupJob *job, struct storaged_error *err)
 static bool is_accounted_for(const SectionPair *pair)
 {
         static const char *const keys[] = {
-                "all",
-                "bwlimit",
-                "comment",
-                "enabled",
-                "exclude",
-                "exclude-disks",
-                "node",
-                "overdue-after",
-                "prune-backups",
-                "remove",
-                "schedule",
-                "storage",
-                "vmid",
-                "compress",
-                "fleecing",
-                "ionice",
-                "lockwait",
-                "notes-template",
-                "pbs-change-detection-mode",
-                "performance",
-                "pigz",
-                "quiet",
-                "repeat-missed",
-                "stdexcludes",
-                "tmpdir",
+                "all",           "bwlimit",        "chain",
+                "comment",       "compare-every",  "compress",
+                "enabled",       "exclude",        "exclude-disks",
+                "node",          "overdue-after",  "prune-backups",
+                "remove",        "schedule",       "storage",
+                "vmid",          "fleecing",       "ionice",
+                "lockwait",      "notes-template", "pbs-change-detection-mode",
+                "performance",   "pigz",           "quiet",
+                "repeat-missed", "stdexcludes",    "tmpdir",
                 "zstd",
         };
 
@@ -297,6 +303,9 @@ json_object *backup_job_to_json(const BackupJob *job, int64_t now)
         JSON_SET(o, J_IF(job->bwlimit != LIMIT_UNSET, J_INT("bwlimit", job->bwlimit)),
                  J_IF(json_get(job->pairs, "overdue-after") && !job->error, J_INT("overdue-after", job->grace_s / 60)),
                  J_IF(next != CALENDAR_NEVER, J_INT("next-run", next)), J_STRING("error", job->error));
+        if (!job->error)
+                JSON_SET(o, J_INT("chain", job->chain.length), J_INT("compare-every", job->chain.compare_every),
+                         J_BOOL01("compress", job->chain.is_compressed));
         return o;
 }
 

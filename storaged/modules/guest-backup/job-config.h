@@ -5,6 +5,7 @@
  * other sections and unknown keys as they are. Does no I/O; fuzzed.
  */
 #include "base/vec.h"
+#include "modules/guest-backup/method.h"
 #include "wire/config/calendar.h"
 #include "wire/json.h"
 
@@ -23,8 +24,9 @@ typedef struct BackupJob {
         StrList excluded_disks;   /* GUEST:SLOT */
         int64_t bwlimit;          /* as in LimitSpec */
         int64_t grace_s;          /* how long a backup may be due before it is overdue */
-        bool keeps_all;           /* `remove 0`: the job never prunes */
-        StrList doubts;           /* what the job's text says and the job does not do */
+        ChainOptions chain;
+        bool keeps_all; /* `remove 0`: the job never prunes */
+        StrList doubts; /* what the job's text says and the job does not do */
 } BackupJob;
 
 typedef VEC(BackupJob) BackupJobs;

@@ -63,7 +63,12 @@ static int settle_backup(Job *j, json_object *record, struct storaged_error *err
 {
         AUTO(backup_call_deinit) BackupCall call = { "backup_discard", json_get_string(record, "volume") };
 
-        return is_storage_removed(job_get_core(j), call.volid) ? 0 : job_backup_call(j, &call, err);
+        if (is_storage_removed(job_get_core(j), call.volid))
+                return 0;
+        TRY(job_backup_call(j, &call, err));
+        if (json_get(call.answer, "warning"))
+                job_log(j, "warning: %s", json_get_string(call.answer, "warning"));
+        return 0;
 }
 
 /* Returns 1 if the restore has defined its guest, 0 if it has not, or an error if libvirt does not tell. */

@@ -7,6 +7,7 @@
 
 #define OVERDUE_ALARM "backup-overdue"
 #define JOB_ALARM "backup-job"
+#define BYPASS_ALARM "backup-bypassed"
 #define JOB_PROBLEMS_MAX 100
 
 static const char *explain(Problems *list, const ScheduledBackup *d)
@@ -93,6 +94,28 @@ static void report_secrets(Problems *list, const ScheduledBackup *d)
                     d->name, d->job, d->secrets);
 }
 
+/* The next backup compares again, so the problem lasts for as long as such writes go on. */
+static void report_bypass(Problems *list, const ScheduledBackup *d)
+{
+        const Problem p = {
+                "BACKUP_BYPASSED",
+                SEVERITY_WARNING,
+                .guest = d->name,
+                .job = d->job,
+                .remedy = problem_text(
+                        list,
+                        MSG(STOP_BYPASS_OR_COMPARE,
+                            "stop whatever writes there, or run `pvesm backup-job set %s --compare-every 1`"),
+                        d->job),
+                .alarm = { BYPASS_ALARM, .detail = d->job, .is_shared = true, .is_immediate = true }
+        };
+
+        problem_add(list, &p,
+                    MSG(DISK_CHANGED_BEHIND_QEMU, "disk %s of guest %s was changed without its QEMU, so its backups "
+                                                  "since the last full read may lack data"),
+                    d->bypassed_disk, d->name);
+}
+
 static void report_orphans(Problems *list, json_object *orphans)
 {
         json_object_object_foreach (orphans, name, volid) {
@@ -115,6 +138,7 @@ void problems_of_backups(Problems *list)
         if (!state->has_plan || state->plan_error) {
                 problem_undecided(list, OVERDUE_ALARM, NULL);
                 problem_undecided(list, JOB_ALARM, NULL);
+                problem_undecided(list, BYPASS_ALARM, NULL);
         }
         if (state->plan_error && state->plan.has_jobs)
                 problem_add(list, &p, MSG(CANNOT_RUN_BACKUP_JOBS, "this node can't run the backup jobs: %s"),
@@ -123,6 +147,8 @@ void problems_of_backups(Problems *list)
         VEC_EACH (scheduled, &state->plan.backups) {
                 if (scheduled->state == SCHEDULED_OVERDUE)
                         report_overdue(list, scheduled);
+                if (scheduled->bypassed_disk)
+                        report_bypass(list, scheduled);
                 if (scheduled->secrets)
                         report_secrets(list, scheduled);
         }

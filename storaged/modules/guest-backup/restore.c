@@ -333,7 +333,7 @@ static int import_disk(Job *j, const Restore *x, const ManifestDisk *disk, const
         AUTO(backup_call_deinit) BackupCall send = { "backup_send", x->spec->volid };
         AUTO(backup_call_deinit) BackupCall import = { "import", volid, .limit = x->limit };
 
-        send.args = JSON_OBJECT(J_VALUE("disk", json_checked(json_struct_new(manifest_disk_fields, disk))));
+        send.args = JSON_OBJECT(J_VALUE("disk", manifest_disk_to_json(disk)));
         job_log(j, "copying %s to '%s'", disk->slot, volid);
         task_set_phase(job_get_task(j), "copying");
         TRY(job_backup_stream(j, &send, &import, err));
@@ -373,7 +373,7 @@ static int restore_disk(Job *j, const Restore *x, const ManifestDisk *disk, cons
                 r = verify_volume(j, x, disk, volid, err);
         /* If the data was wrong or unreadable, find out whether the backup is to blame. */
         if ((r == -EBADMSG || r == -EIO) &&
-            job_stored_backup_verify_disk(j, x->spec->volid, disk, false, x->limit, &why) == -EBADMSG)
+            job_stored_backup_verify_disk(j, x->spec->volid, disk, x->limit, &why) == -EBADMSG)
                 return error_set(err, why.code, "%s", why.text);
         TRY(r);
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_empty_object(), &place, err));
@@ -390,6 +390,8 @@ static int prepare(Job *j, Restore *x, struct storaged_error *err)
 
         TRY(guest_restore_check(job_get_core(j), x->spec, err));
         TRY(job_stored_backup_read(j, x->spec->volid, &x->backup, err));
+        if (x->backup.is_incomplete)
+                job_log(j, "warning: this backup may lack writes that bypassed the guest's QEMU");
         TRY(choose_identity(j, x, err));
         TRY(choose_disks(x, err));
         TRY(choose_volumes(j, x, err));

@@ -23,6 +23,7 @@ void scheduled_backup_deinit(ScheduledBackup *d)
         free(d->node);
         free(d->reason);
         free(d->freeze_failure);
+        free(d->bypassed_disk);
         free(d->secrets);
 }
 
@@ -90,6 +91,7 @@ void scheduled_backup_note_backup(ScheduledBackup *d, int64_t time, json_object 
                 strlist_append(&secrets, json_object_get_string(secret));
         d->newest = time;
         str_assign(&d->freeze_failure, json_get_string(row, "freeze-failure"));
+        str_assign(&d->bypassed_disk, json_get_string(row, "bypass"));
         free(d->secrets);
         d->secrets = secrets.n > 0 ? strlist_join(&secrets, ", ") : NULL;
 }

@@ -24,6 +24,7 @@ typedef struct ScheduledBackup {
         bool is_listed;             /* the guest's backups were listed, now or earlier */
         int64_t newest;             /* the time of the newest good backup in that list; 0 if there is none */
         char *freeze_failure;       /* why the guest was not frozen for that backup, or NULL */
+        char *bypassed_disk;        /* the slot in which that backup has found writes that bypassed QEMU, or NULL */
         char *secrets;              /* libvirt's secrets that a restore of that backup needs, or NULL */
 
         /* This node's attempts since the backup became due. */

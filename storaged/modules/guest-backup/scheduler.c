@@ -31,6 +31,7 @@ typedef struct Attempt {
         char *excluded, *retention;
         bool may_prune;
         int64_t bwlimit;
+        ChainOptions chain;
         int64_t time;     /* of the new backup, once the storage has listed it */
         json_object *row; /* its row in that list */
         struct storaged_error result;
@@ -103,6 +104,7 @@ static int run_attempt(Job *j, void *attempt, json_object **ret, struct storaged
                                   .user = ROOT_USER,
                                   .excluded = a->excluded,
                                   .bwlimit = a->bwlimit,
+                                  .chain = a->chain,
                                   .job = a->scheduled.job };
 
         str_assign(&guest_backup_module_state(a->core)->scheduled_upid, job_get_upid(j));
@@ -175,6 +177,7 @@ static void begin_attempt(Core *c, const ScheduledBackup *d)
                          .retention = xstrdup(job->retention),
                          .may_prune = backup_plan_trusts_job(&state->plan, job),
                          .bwlimit = job->bwlimit,
+                         .chain = job->chain,
                          .result = STORAGED_ERROR_INIT };
         (void) error_set(&a->result, -EAGAIN, MSG(BACKUP_TASK_NOT_BEGUN, "its task could not begin"));
         state->has_scheduled_backup = true;

@@ -7,6 +7,7 @@
 typedef struct StoredBackup {
         Manifest manifest;
         json_object *files; /* the definition and the firmware files; see helpers/guest/libvirt/backup.h */
+        bool is_incomplete; /* it may lack writes that bypassed the guest's QEMU */
 } StoredBackup;
 
 void stored_backup_deinit(StoredBackup *b);
@@ -14,8 +15,13 @@ void stored_backup_deinit(StoredBackup *b);
 int backup_check_volid(const char *volid, struct storaged_error *err);
 /* Reads the backup into a zeroed struct, and checks everything except the content of its disks. */
 int job_stored_backup_read(Job *j, const char *volid, StoredBackup *ret, struct storaged_error *err);
-/* Compares one disk's file with its checksum. `is_partial` says that the backup is not published yet. */
-int job_stored_backup_verify_disk(Job *j, const char *volid, const ManifestDisk *disk, bool is_partial, Limit *limit,
+/* Compares one disk with its checksum. If a layer is damaged, all backups that need it are marked. */
+int job_stored_backup_verify_disk(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
                                   struct storaged_error *err);
+/* Checks the file that an unpublished backup has written for the disk. */
+int job_stored_backup_read_back(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
+                                struct storaged_error *err);
+/* Marks the tracked backups from this layer on, for good. `volid` is any backup of that guest on that storage. */
+void job_stored_backup_mark_incomplete(Job *j, const char *volid, const char *layer);
 /* Checks the whole backup. If it is intact, an earlier mark is removed. */
 int job_stored_backup_verify(Job *j, const char *volid, Limit *limit, struct storaged_error *err);

@@ -75,7 +75,7 @@ class Jobs(WithBackups, DaemonTest):
         self.add_job("--all", "1", "--exclude-disks", "web:vdb")
         wait_state(self.d, "current")
         [first] = self.backups()
-        self.assertEqual([name.split(".", 1)[1] for name in self.files()], ["json", "vda.qcow2", "xml"])
+        self.assertEqual([name.split(".", 1)[1] for name in self.files()], ["json", "xml", "vda.qcow2"])
         self.assertEqual(self.d.get("/cluster/backup-info/not-backed-up"), [])
         self.assertRegex(self.d.pvesm("backup-job", "list").out, r"night +yearly +nas +\d{4}-01-01 00:00 +all")
         self.assertRegex(self.d.pvesm("backup-job", "check").out, r"web .* night .* current")
@@ -100,7 +100,7 @@ class Jobs(WithBackups, DaemonTest):
         add("full")
         partial, full = self.backups()
         self.assertRegex(partial, r"-without-vdb.json$")
-        self.assertTrue(self.file_of(full, "vdb.qcow2").exists())
+        self.assertIn("verified vdb", self.d.pvesm("guest", "verify", full).out)
 
         newer = self.back_up(**{"exclude-disks": "vdb,vdc"})
         self.d.pvesm("prune-backups", "nas", "--keep-daily", "1")
@@ -176,7 +176,7 @@ class Jobs(WithBackups, DaemonTest):
         self.add_job("--all", "1")
         self.wait_backed_up(0)
         [first] = self.backups()
-        self.file_of(first, "vdb.qcow2").unlink()
+        next(self.dump.glob("layer-*.vdb.qcow2")).unlink()
         self.d.pvesm("backup-job", "set", "night", "--comment", "updates the plan")
         self.wait_backed_up(1)
         self.assertEqual(len(self.backups()), 2)
@@ -187,6 +187,48 @@ class Jobs(WithBackups, DaemonTest):
             path.rename(path.with_name(path.name.replace("9f0e0f5e", "00000000")))
         self.add_job("--all", "1")
         wait_until(lambda: made.replace("9f0e0f5e", "00000000") in self.findings(), "they are reported", PATIENCE, 0.2)
+
+    def disks_of(self, backup):
+        return json.loads(self.file_of(backup, "json").read_text())["disks"]
+
+    def run_job_once_more(self, *options):
+        """Returns the disks of the backup that the job makes next."""
+        before = set(self.backups())
+        self.d.pvesm("backup-job", "set", "night", "--schedule", "*:*:*", *options)
+        made = wait_until(lambda: set(self.backups()) - before, "the job has run", PATIENCE, 0.05)
+        self.d.pvesm("backup-job", "set", "night", "--schedule", "yearly")
+        wait_until(lambda: not self.d.get("/nodes/localhost/tasks", source="active"), "the job is idle", PATIENCE, 0.1)
+        return self.disks_of(min(made))
+
+    def test_only_a_new_job_is_incremental_by_default(self):
+        self.add_job("--all", "1", "--prune-backups", "keep-last=1")
+        self.wait_backed_up(0)
+        self.assertEqual([disk["method"] for disk in self.run_job_once_more()], ["tracked"] * 2)
+        [last] = self.backups()
+        self.d.pvesm("guest", "verify", last)
+        jobs = pathlib.Path(self.root, "etc/pve/jobs.cfg")
+        jobs.write_text(jobs.read_text().replace("\tchain 30\n", ""))  # as 0.6.0 has written it
+        self.assertEqual([disk.get("layers") for disk in self.run_job_once_more("--comment", "edited")], [None] * 2)
+        self.assertEqual([name for name in self.files() if name.startswith("layer-")], [])
+        self.assertEqual([(disk["method"], disk["compressed"]) for disk in self.run_job_once_more("--chain", "5", "--compress", "1")], [("full", 1)] * 2)
+        jobs.write_text(jobs.read_text().replace("chain 5", "chain 0"))
+        self.assertIn("invalid value '0' for chain: use a number from 1 to 100", self.d.get("/cluster/backup/night")["error"])
+
+    def test_a_write_that_bypasses_qemu_raises_an_alarm(self):
+        watch_alarms(self.d, self.tmp)
+        self.add_job("--all", "1", "--compare-every", "2")
+        self.wait_backed_up(0)
+        with open(self.d.path(self.volid), "r+b") as disk:
+            disk.seek(5 << 20)
+            disk.write(b"by dd")
+        self.back_up(chain=30)
+        self.back_up(chain=30, **{"compare-every": 2})
+        made = self.file_of(self.backups()[-1], "json")  # it becomes the job's, whose next backup would end the alarm
+        made.write_text(made.read_text().replace('"by hand"', '"night"'))
+        self.d.pvesm("backup-job", "set", "night", "--comment", "look again")
+        self.assertIn("disk vda of guest web was changed without its QEMU", wait_alarms(self.d, "backup-bypassed"))
+        self.assertEqual(self.run_job_once_more()[0]["reason"], "earlier-bypass")
+        wait_alarms(self.d)
 
     def test_a_wrong_job_is_refused(self):
         for options, schedule, text in ((("--all", "1"), "25:00", "invalid schedule"), ((), "daily", "either a list of guests"),

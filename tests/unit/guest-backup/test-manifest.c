@@ -62,12 +62,18 @@ static void other_files_are_no_backups(void **state)
         assert_false(guest_backup_has_file(STEM ".json", STEM "-copy.vda.qcow2"));
 }
 
+#define LAYER_STEM "layer-web-20270103T020000Z-" UUID
+#define LAYERED(unread, stem)                                                                                   \
+        "{\"slot\":\"vda\",\"size\":512,\"file-size\":1,\"checksum\":\"0\",\"unread\":" #unread ",\"layers\":[" \
+        "{\"file\":\"" stem ".vda.qcow2\",\"file-size\":1,\"checksum\":\"0\"}]}"
+
 static int read_manifest(int version, const char *disks, const char *files)
 {
         AUTO(freep)
-        char *text = xasprintf("{\"version\":%d,\"name\":\"web\",\"uuid\":\"" UUID "\",\"node\":\"n1\",\"time\":1,"
-                               "\"disks\":[%s],\"files\":[%s]}",
-                               version, disks, files);
+        char *text =
+                xasprintf("{\"version\":%d,\"name\":\"web\",\"uuid\":\"" UUID "\",\"node\":\"n1\",\"time\":1798941600,"
+                          "\"disks\":[%s],\"files\":[%s]}",
+                          version, disks, files);
         AUTO(manifest_deinit) Manifest manifest = { 0 };
         AUTO_JSON *parsed = NULL;
 
@@ -86,12 +92,47 @@ static void a_manifest_is_checked(void **state)
         assert_int_equal(read_manifest(1, DISK("vda"), XML "," XML), -EBADMSG);
 }
 
+static void a_layer_is_named_after_its_backup(void **state)
+{
+        static const char *const others[] = { STEM ".vda.qcow2",
+                                              LAYER_STEM ".qcow2",
+                                              LAYER_STEM ".vda.qcow2.partial",
+                                              "layer-x/../" STEM ".vda.qcow2",
+                                              "layer-web.vda.qcow2",
+                                              "layer-" };
+        char layer[GUEST_BACKUP_LAYER_SIZE], manifest[GUEST_BACKUP_NAME_SIZE];
+
+        (void) state;
+        guest_backup_name_layer(STEM ".json", "vda", layer);
+        assert_string_equal(layer, LAYER_STEM ".vda.qcow2");
+        assert_true(guest_backup_parse_layer(layer, manifest));
+        assert_string_equal(manifest, STEM ".json");
+        assert_false(guest_backup_has_file(manifest, layer));
+        for (size_t i = 0; i < ELEMENTSOF(others); i++)
+                assert_false(guest_backup_parse_layer(others[i], manifest));
+}
+
+static void the_layers_of_a_manifest_are_checked(void **state)
+{
+        (void) state;
+        assert_int_equal(read_manifest(2, LAYERED(0, LAYER_STEM), XML), 0);
+        assert_int_equal(read_manifest(1, LAYERED(0, LAYER_STEM), XML), -EBADMSG);
+        assert_int_equal(read_manifest(2, LAYERED(1, LAYER_STEM), XML), -EBADMSG);
+        assert_int_equal(read_manifest(2, LAYERED(0, "../images/100/disk"), XML), -EBADMSG);
+        assert_int_equal(read_manifest(2, LAYERED(0, "layer-web-20280103T020000Z-" UUID), XML), -EBADMSG);
+        assert_int_equal(
+                read_manifest(2, LAYERED(0, "layer-web-20270103T020000Z-00000000-1111-4222-8333-444455556666"), XML),
+                -EBADMSG);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_name_has_the_guest_and_the_time),
                 cmocka_unit_test(other_files_are_no_backups),
                 cmocka_unit_test(a_manifest_is_checked),
+                cmocka_unit_test(a_layer_is_named_after_its_backup),
+                cmocka_unit_test(the_layers_of_a_manifest_are_checked),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "helpers/guest/libvirt/agent.h"
 #include "helpers/guest/libvirt/backup.h"
+#include "helpers/guest/libvirt/bitmap.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/ceph.h"
 #include "helpers/guest/libvirt/control.h"
@@ -234,6 +235,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_skip(op, "bitmap-"))
+                return bitmap_run_in_domain(domain, str_skip(op, "bitmap-"), args, ret, err);
         if (str_skip(op, "agent-"))
                 return agent_run_in_domain(domain, str_skip(op, "agent-"), args, ret, err);
         if (str_skip(op, "plug-"))
