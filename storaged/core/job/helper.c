@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Each helper process has one owner at a time: the running call, a caller that keeps it between calls, or the Helper,
- * which keeps one idle process.
+ * which keeps the idle processes.
  */
 #include "core/job/helper.h"
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "base/message.h"
 #include "base/timer.h"
@@ -20,19 +21,33 @@ int helper_init(Helper *h, sd_event *event, const char *program, const WorkerLim
         return worker_pool_new(&h->pool, event, program, limits);
 }
 
+static void end_spare(Helper *h, size_t index)
+{
+        Worker *w = h->spares[index].worker;
+
+        h->n_spares--;
+        memmove(h->spares + index, h->spares + index + 1, (h->n_spares - index) * sizeof(SpareProcess));
+        (void) worker_free(w);
+}
+
 void helper_deinit(Helper *h)
 {
         h->idle_timer = sd_event_source_disable_unref(h->idle_timer);
-        h->spare = worker_free(h->spare);
+        while (h->n_spares > 0)
+                end_spare(h, 0);
         h->pool = worker_pool_free(h->pool);
 }
 
 static int on_idle(sd_event_source *source, uint64_t usec, void *userdata)
 {
+        const uint64_t now = now_usec();
         Helper *h = userdata;
 
-        (void) source, (void) usec;
-        h->spare = worker_free(h->spare);
+        (void) usec;
+        while (h->n_spares > 0 && h->spares[0].end_usec <= now)
+                end_spare(h, 0);
+        if (h->n_spares > 0)
+                timer_arm(sd_event_source_get_event(source), &h->idle_timer, h->spares[0].end_usec - now, on_idle, h);
         return 0;
 }
 
@@ -41,8 +56,9 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         Helper *h = userdata;
 
         (void) why;
-        if (h->spare == w)
-                h->spare = worker_free(w);
+        for (size_t i = h->n_spares; i-- > 0;)
+                if (h->spares[i].worker == w)
+                        end_spare(h, i);
 }
 
 static int take_process(Helper *h, const HelperCall *call, Worker **ret, struct storaged_error *err)
@@ -53,9 +69,9 @@ static int take_process(Helper *h, const HelperCall *call, Worker **ret, struct 
                                   .gone = on_gone,
                                   .userdata = h };
 
-        if (!h->spare || call->needs_new_process)
+        if (h->n_spares == 0 || call->needs_new_process)
                 return worker_new(h->pool, &spec, ret, err);
-        *ret = TAKE(h->spare);
+        *ret = h->spares[--h->n_spares].worker; /* the last one, so that those end which are not needed */
         return 0;
 }
 
@@ -116,9 +132,8 @@ int job_helper_call(Job *j, Helper *h, const HelperCall *call, json_object **ret
         if (!*w)
                 TRY(take_process(h, call, w, err));
         r = ask(j, w, call, ret, err);
-        if (own && !call->needs_new_process && !h->spare) {
-                h->spare = TAKE(own);
-                h->idle_timer = sd_event_source_disable_unref(h->idle_timer); /* the old timer may be due too early */
+        if (own && !call->needs_new_process && h->n_spares < HELPER_SPARES_MAX) {
+                h->spares[h->n_spares++] = (SpareProcess) { TAKE(own), now_usec() + h->idle_usec };
                 timer_arm(job_get_core(j)->event, &h->idle_timer, h->idle_usec, on_idle, h);
         }
         return r;

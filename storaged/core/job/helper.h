@@ -2,16 +2,25 @@
 #pragma once
 /*
  * Calls to a helper program that speaks the workers' protocol (host/serve.c). Each call has a process to itself, so one
- * that hangs delays no other. One idle process is kept for a while, for the next call.
+ * that hangs delays no other. Some idle processes are kept for a while, because starting one can cost far more than a
+ * call.
  */
 #include "core/job/job.h"
 #include "host/worker.h"
+
+#define HELPER_SPARES_MAX 4
+
+typedef struct SpareProcess {
+        Worker *worker;
+        uint64_t end_usec; /* when it ends unless it gets a call */
+} SpareProcess;
 
 /* The processes of one helper program. A zeroed Helper is safe to deinit. The struct must not move in memory. */
 typedef struct Helper {
         WorkerPool *pool;
         uint64_t idle_usec;
-        Worker *spare;
+        SpareProcess spares[HELPER_SPARES_MAX]; /* the one that has been idle longest comes first */
+        size_t n_spares;
         sd_event_source *idle_timer;
 } Helper;
 

@@ -23,11 +23,12 @@
 typedef struct Session {
         PullBackup *backup;
         const Guest *guest;
-        json_object *options; /* of the cluster */
-        bool may_be_frozen;   /* this session has asked for a freeze that is not known to have ended */
-        json_object *answer;  /* the helper's answer to the call "begin" */
-        bool is_over;         /* the copying has ended */
-        bool is_ended;        /* libvirt's backup has ended, or is left to the background task */
+        json_object *options;   /* of the cluster */
+        bool may_be_frozen;     /* this session has asked for a freeze that is not known to have ended */
+        json_object *answer;    /* the helper's answer to the call "begin" */
+        bool is_over;           /* the copying has ended */
+        bool is_ended;          /* libvirt's backup has ended, or is left to the background task */
+        sd_event_source *timer; /* of the sleep between two looks at the scratch files */
         /* Why the backup was aborted. It is kept here, because the resulting error of the copy may be reported first.
          */
         struct storaged_error reason;
@@ -98,6 +99,7 @@ static int end_or_defer(Job *j, void *session, struct storaged_error *err)
                 (void) background_task_add(job_get_core(j), &pull_backup_background_task, s->guest->uuid,
                                            strdup(s->guest->uuid));
         s->is_ended = true;
+        job_wake(s->timer);
         return 0;
 }
 
@@ -107,7 +109,7 @@ static int end_or_defer(Job *j, void *session, struct storaged_error *err)
  */
 static int drop_scratch(Job *j, void *session, struct storaged_error *err)
 {
-        const Session *s = session;
+        Session *s = session;
         uint64_t grown_usec = now_usec();
 
         job_undo(j);
@@ -116,7 +118,7 @@ static int drop_scratch(Job *j, void *session, struct storaged_error *err)
 
                 if (job_guest_agent(j, s->guest, NULL, "export-scratch", make_args(s->options, "drop"), &files, err) <
                             0 ||
-                    !json_get(files, "exists") || job_sleep(j, CHECK_USEC, err) < 0)
+                    !json_get(files, "exists") || job_sleep_until_woken(j, CHECK_USEC, &s->timer, err) < 0)
                         break;
                 if (json_get(files, "grown"))
                         grown_usec = now_usec();
@@ -132,8 +134,8 @@ static int watch_scratch(Job *j, void *session, struct storaged_error *err)
 
         while (r >= 0 && s->answer && !s->is_over) {
                 r = job_guest_agent(j, s->guest, NULL, "export-scratch", make_args(s->options, NULL), NULL, err);
-                if (r == 0)
-                        r = job_sleep(j, CHECK_USEC, err);
+                if (r == 0 && !s->is_over)
+                        r = job_sleep_until_woken(j, CHECK_USEC, &s->timer, err);
         }
         if (r < 0 && r != -ECANCELED) {
                 job_log(j, "giving up: %s", err->text);
@@ -151,6 +153,7 @@ static int run_copy(Job *j, void *session, struct storaged_error *err)
         int r = s->backup->copy(j, s->backup->data, err);
 
         s->is_over = true;
+        job_wake(s->timer);
         return r;
 }
 
