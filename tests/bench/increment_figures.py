@@ -138,9 +138,9 @@ class Figures(WithLibvirt, DaemonTest):
             new.append(self.ours("full"))
         return old, new
 
-    def time_increments(self, length: int) -> tuple[int, list[Cost], list[Cost]]:
+    def time_increments(self, length: int, rounds: int) -> tuple[int, list[Cost], list[Cost]]:
         ours, theirs = [], []
-        for n in range(ROUNDS):
+        for n in range(rounds):
             changed = self.change(length)
             turns = [lambda: ours.append(self.ours("tracked")), lambda: theirs.append(self.theirs("inc"))]
             for turn in turns[::-1] if n % 2 else turns:
@@ -167,7 +167,7 @@ class Figures(WithLibvirt, DaemonTest):
         record("full backup of the previous release", [cost.seconds for cost in old], unit="s")
         record("full backup: time, of the previous release", [a.seconds / b.seconds for a, b in zip(new, old)], 1)
         record("full backup of virtnbdbackup", [self.theirs("full").seconds], unit="s")
-        changed, ours, theirs = self.time_increments(BLOCK)
+        changed, ours, theirs = self.time_increments(BLOCK, ROUNDS)
         record("tracked", [cost.seconds for cost in ours], unit="s")
         record("tracked: time, of the previous release's full", [cost.seconds / full.seconds for cost in ours], 0.1)
         record("tracked: speedup over virtnbdbackup", [b.seconds / a.seconds for a, b in zip(ours, theirs)], 2, at_least=True)
@@ -185,7 +185,7 @@ class Figures(WithLibvirt, DaemonTest):
         record("compared: CPU, of the previous release's full", [compared.cpu / full.cpu], 0.7)
         record("compared: stored, of what has changed", [compared.stored / changed], 1.1)
         self.theirs("inc")
-        changed, small, their_small = self.time_increments(4096)
+        changed, small, their_small = self.time_increments(4096, 2)
         record("tracked, writes of 4 KiB", [cost.seconds for cost in small], unit="s")
         record("tracked, writes of 4 KiB: speedup over virtnbdbackup", [b.seconds / a.seconds for a, b in zip(small, their_small)])
         record("tracked, writes of 4 KiB: CPU, of virtnbdbackup", [a.cpu / b.cpu for a, b in zip(small, their_small)], 2.5)

@@ -133,8 +133,8 @@ static int read_bitmap(Write *w)
         enum backup_reason doubt = REASON_BITMAP_UNREADABLE;
 
         if (bitmap && socket)
-                w->dirty = disk_map_context(socket, json_get_string(bitmap, "export") ?: "",
-                                            json_get_string(bitmap, "context") ?: "", w->source.size, BACKUP_BLOCK);
+                w->dirty = disk_map_dirty(socket, json_get_string(bitmap, "export") ?: "",
+                                          json_get_string(bitmap, "context") ?: "", w->source.size, BACKUP_BLOCK);
         if (w->dirty && !TRY(has_same_end(w))) {
                 free(TAKE(w->dirty));
                 doubt = REASON_BITMAP_CONTRADICTED;
@@ -197,6 +197,12 @@ static int copy_to_image(void *write)
         TRY(open_target(w));
         if (is_overlay(w))
                 TRY(read_bitmap(w));
+        /*
+         * Only a comparison of all blocks computes the parent's checksum, which would reveal a misread base. QEMU's
+         * filter for compression refuses the short reads that may remain for it.
+         */
+        if (w->disk.method == BACKUP_COMPARED && !w->disk.is_compressed)
+                disk_use_base(&w->target.disk, w->below.items[0].path, (unsigned) w->below.n);
         w->copy = describe_copy(w);
         if (is_stream)
                 r = transfer_copy(transfer, &w->stream, MIN(w->stream.bytes, DISK_ENDLESS - 1), &w->copy, c->err);

@@ -68,18 +68,35 @@ static int confirm_piece(Disk *d, const uint8_t *data, size_t n, uint64_t offset
         return 0;
 }
 
+/* Completes a piece of the lowest layer with the blocks that the higher layers have. */
+static int read_overlaid(Disk *d, uint8_t *data, size_t n, uint64_t offset)
+{
+        for (uint64_t at = offset, end; at < offset + n; at = end) {
+                end = block_map_find_run_end(d->overlaid, at / HASHED_BLOCK, howmany(offset + n, HASHED_BLOCK));
+                end = MIN(end * HASHED_BLOCK, offset + n);
+                if (block_map_has(d->overlaid, at / HASHED_BLOCK))
+                        TRY(nbd_result(nbd.pread(get_handle(d, offset), data + (at - offset), end - at, at, 0)));
+        }
+        return 0;
+}
+
 static int image_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
-        if (!d->uses_clusters)
+        Clusters *file = d->uses_clusters ? d->clusters : d->base_clusters;
+
+        if (!file)
                 return nbd_result(nbd.pread(get_handle(d, offset), buf, n, offset, 0));
         for (size_t at = 0, done; at < n; at += done) {
                 uint8_t *rest = (uint8_t *) buf + at;
 
-                done = clusters_read(d->clusters, rest, n - at, offset + at);
+                done = clusters_read(file, rest, n - at, offset + at);
                 if (done > 0) {
-                        TRY(confirm_piece(d, rest, done, offset + at));
+                        if (d->uses_clusters)
+                                TRY(confirm_piece(d, rest, done, offset + at));
+                        else
+                                TRY(read_overlaid(d, rest, done, offset + at));
                 } else {
-                        done = clusters_find_next(d->clusters, rest, n - at, offset + at, false);
+                        done = clusters_find_next(file, rest, n - at, offset + at, false);
                         TRY(nbd_result(nbd.pread(get_handle(d, offset), rest, done, offset + at, 0)));
                 }
         }
@@ -158,6 +175,8 @@ static int image_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
 static void image_close(Disk *d)
 {
         clusters_free(TAKE(d->clusters));
+        clusters_free(TAKE(d->base_clusters));
+        free(TAKE(d->overlaid));
         while (d->n_handles > 0) {
                 struct nbd_handle *h = d->handles[--d->n_handles];
 
@@ -215,6 +234,7 @@ typedef struct LayerMap {
         uint8_t *bits;
         size_t block;
         uint64_t done, size;
+        uint32_t status_max;
 } LayerMap;
 
 static void mark_range(void *userdata, uint64_t offset, uint64_t end)
@@ -225,8 +245,7 @@ static void mark_range(void *userdata, uint64_t offset, uint64_t end)
                 block_map_set(m->bits, at);
 }
 
-/* Marks the extents with the status 1. That is the depth of an image's top layer, and also the flag for dirty blocks.
- */
+/* Marks the extents with a status from 1 to m->status_max. That status is a layer's depth, or 1 for dirty blocks. */
 static int on_status(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
 {
         LayerMap *m = userdata;
@@ -234,21 +253,20 @@ static int on_status(void *userdata, const char *context, uint64_t offset, uint3
         (void) context, (void) error;
         for (size_t i = 0; i + 1 < n && offset == m->done && offset < m->size; i += 2) {
                 m->done = MIN(offset + entries[i], m->size);
-                if (entries[i + 1] == 1)
+                if (entries[i + 1] >= 1 && entries[i + 1] <= m->status_max)
                         mark_range(m, offset, m->done);
                 offset = m->done;
         }
         return 0;
 }
 
-uint8_t *disk_map_context(const char *socket, const char *export_name, const char *context, uint64_t size, size_t block)
+static uint8_t *map_status(const char *socket, const char *export_name, const char *context, LayerMap m)
 {
         struct nbd_handle *h = nbd.create();
-        AUTO(freep) uint8_t *bits = h ? block_map_new(size, block) : NULL;
-        LayerMap m = { bits, block, .size = size };
+        AUTO(freep) uint8_t *bits = m.bits = h ? block_map_new(m.size, m.block) : NULL;
         const bool is_prepared =
                 bits && nbd.add_meta_context(h, context) >= 0 && nbd.set_export_name(h, export_name) >= 0;
-        bool goes_on = is_prepared && nbd.connect_unix(h, socket) >= 0 && nbd.get_size(h) >= (int64_t) size;
+        bool goes_on = is_prepared && nbd.connect_unix(h, socket) >= 0 && nbd.get_size(h) >= (int64_t) m.size;
 
         while (goes_on && m.done < m.size) {
                 uint64_t at = m.done;
@@ -264,12 +282,33 @@ uint8_t *disk_map_context(const char *socket, const char *export_name, const cha
         return goes_on ? TAKE(bits) : NULL;
 }
 
-uint8_t *disk_map_top_layer(const Disk *d, size_t block)
+uint8_t *disk_map_dirty(const char *socket, const char *export_name, const char *context, uint64_t size, size_t block)
 {
+        return map_status(socket, export_name, context, (LayerMap) { .block = block, .size = size, .status_max = 1 });
+}
+
+static uint8_t *map_layers(const Disk *d, size_t block, unsigned depth)
+{
+        const LayerMap m = { .block = block, .size = d->size, .status_max = depth };
         char socket[DISK_SOCKET_MAX];
 
-        return disk_get_socket(d, socket) ? disk_map_context(socket, "", "qemu:allocation-depth", d->size, block)
-                                          : NULL;
+        return disk_get_socket(d, socket) ? map_status(socket, "", "qemu:allocation-depth", m) : NULL;
+}
+
+uint8_t *disk_map_top_layer(const Disk *d, size_t block)
+{
+        return map_layers(d, block, 1);
+}
+
+/* A failure is ignored, because all data can also go through qemu-nbd. */
+void disk_use_base(Disk *d, const char *path, unsigned n_above)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+
+        d->base_clusters = fd >= 0 ? clusters_new(path, fd) : NULL;
+        d->overlaid = d->base_clusters ? map_layers(d, HASHED_BLOCK, n_above) : NULL;
+        if (!d->overlaid)
+                clusters_free(TAKE(d->base_clusters));
 }
 
 static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)

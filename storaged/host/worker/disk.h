@@ -67,6 +67,8 @@ struct Disk {
         const char *export_name; /* chooses among the disks of a socket; NULL: the default one. Set before opening */
         Clusters *clusters;      /* the file of the image's top layer if that is qcow2, or NULL */
         bool uses_clusters;
+        Clusters *base_clusters;     /* the file of its lowest layer, after disk_use_base(); or NULL */
+        uint8_t *overlaid;           /* with `base_clusters`: a map of the blocks that the higher layers have */
         _Atomic uint64_t n_in_place; /* the bytes that were transferred through `clusters` */
 
         /* The state of disk-stream.c. */
@@ -121,6 +123,12 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
  * can't zero a range afterwards. Has no effect on other disks.
  */
 void disk_use_clusters(Disk *d);
+/*
+ * Lets an open image read the data of its lowest layer from that layer's qcow2 file, where that is possible. It has
+ * `n_above` layers on top of it. A block must not be read after it was written, and the caller must verify the data.
+ * `path` is borrowed.
+ */
+void disk_use_base(Disk *d, const char *path, unsigned n_above);
 /* Gets the socket by which one more process can read an open image. Returns false if the disk has no socket. */
 bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
 /*
@@ -128,9 +136,8 @@ bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
  * frees the bitmap.
  */
 uint8_t *disk_map_top_layer(const Disk *d, size_t block);
-/* Likewise for the blocks to which an NBD server gives the status 1 in a context, such as that of a dirty bitmap. */
-uint8_t *disk_map_context(const char *socket, const char *export_name, const char *context, uint64_t size,
-                          size_t block);
+/* Likewise for the blocks that are dirty in a bitmap, which an NBD server offers as `context` of an export. */
+uint8_t *disk_map_dirty(const char *socket, const char *export_name, const char *context, uint64_t size, size_t block);
 /* Returns a bitmap of the blocks that may differ between two states in the file d->name; see image_qcow2_changes(). */
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block);
 /* Opens an image through a socket from disk_get_socket(). */
