@@ -9,6 +9,7 @@
  * in core/core-module.c, which run before those of the modules.
  */
 #include "core/core.h"
+#include "core/volume/guest-check.h"
 
 struct Evidence;
 struct ProofQuestion;
@@ -85,10 +86,11 @@ typedef struct ModuleHooks {
         /* May refuse a new volume on the storage. The hook must not block. */
         int (*check_new_volume)(const Core *c, const char *storage, struct storaged_error *err);
         /*
-         * Checks whether a guest uses a volume that is about to be changed. The hook must then resume or end the change
-         * itself.
+         * Refuses an operation on a volume that a guest uses. *check is NULL, or what the hook has set before the lock
+         * was taken.
          */
-        void (*check_in_use)(VolumeJob *j);
+        int (*check_in_use)(Job *j, VolumeJob *v, enum guest_check_time time, GuestCheck **check,
+                            struct storaged_error *err);
         /*
          * May refuse a volume's activation. It runs after this node has taken the volume's lease, which records that
          * the node uses the volume.

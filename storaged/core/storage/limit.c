@@ -222,18 +222,23 @@ static enum job_stop stop_waiting(void *limit, bool is_end)
         return JOB_STOP_OVER;
 }
 
-int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error *err)
+int job_limit_task(Job *j, Task *task, const LimitSpec *spec, Limit **ret, struct storaged_error *err)
 {
         JobCall *call = job_call_new(j, err, "reading the bandwidth limits");
         AUTO(limit_freep) Limit *l = NULL;
 
         if (!call)
                 return err->code;
-        if (limit_new(job_get_core(j), job_get_task(j), spec, on_ready, call, &l) < 0)
+        if (limit_new(job_get_core(j), task, spec, on_ready, call, &l) < 0)
                 job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(job_call_wait(call, stop_waiting, l, NULL, err));
         *ret = TAKE(l);
         return 0;
+}
+
+int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error *err)
+{
+        return job_limit_task(j, job_get_task(j), spec, ret, err);
 }
 
 uint64_t limit_get_rate(const Limit *l)

@@ -25,6 +25,8 @@ typedef struct LimitSpec {
 int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *userdata), void *userdata, Limit **ret);
 /* Creates a limit for a job's task, and waits until the rate is known. */
 int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error *err);
+/* The same for a task that is not the job's own; or for none. */
+int job_limit_task(Job *j, Task *task, const LimitSpec *spec, Limit **ret, struct storaged_error *err);
 Limit *limit_free(Limit *l);
 DEFINE_CLEANUP(Limit *, limit_free)
 

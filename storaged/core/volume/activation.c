@@ -43,7 +43,7 @@ static int on_ask(void *userdata, enum worker_question question, json_object *re
                 return error_set(err, -ESTALE, MSG(LOCK_NOT_HELD, "the lock is not held any more"));
         if (question != WORKER_WANTS_LOCK || cluster_lock_includes(v->lock, STORAGE_LOCK_PREFIX) ||
             !storage_has_trait(config_find(v->core->config, v->storage), STORAGED_TRAIT_ACTIVATION_LOCKS))
-                return volume_job_on_ask(v, question, ret, err);
+                return volume_worker_on_ask(v, question, ret, err);
         v->wants_storage_lock = true;
         return error_set(err, -ENOLCK, "storage '%s': " MSG(WAITING_LOCK, "waiting for its lock"), v->storage);
 }
@@ -473,9 +473,8 @@ static int check_loose_name(Job *j, VolumeJob *v, struct storaged_error *err)
         return volname_parse(s->type->naming, v->volname, &name, err);
 }
 
-int activation_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int activation_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error *err)
 {
-        VolumeJob *v = request;
         const Lease *lease = &v->records->lease;
 
         if (v->is_lease_only && check_loose_name(j, v, err) < 0)

@@ -5,7 +5,7 @@
 #include "core/volume/volume-job.h"
 
 /* Carries out a VolumeJob with OP_LEASED, which has its lock and its records. */
-int activation_run(Job *j, void *request, json_object **ret, struct storaged_error *err);
+int activation_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error *err);
 
 /* A call in the storage's worker, which needs as much of the storage as `as` does. Takes `args`. */
 int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, json_object *args, json_object **ret,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The steps before and after a worker runs an operation on a volume. Before it, we lock the volume, decide whether the
- * operation is allowed, and take the operation lock. Afterwards, we update the volume's records. volume.c runs each of
- * these steps as a job.
+ * operation is allowed, and take the operation lock. Afterwards, we update the volume's records. volume-job.c has their
+ * order.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -42,13 +42,13 @@ static enum volume_intent get_intent(const VolumeJob *v)
                 return volume_op_has(v->op, OP_LIVE) ? TO_CHANGE_LIVE : TO_CHANGE;
         if (volume_op_has(v->op, OP_READS))
                 return TO_COPY;
-        if (v->op == &volume_ops[VOLUME_DEACTIVATE] && !is_snapshot)
+        if (volume_job_is(v, VOLUME_DEACTIVATE) && !is_snapshot)
                 return TO_RELEASE;
         if (str_eq(step, "prepare"))
                 return TO_MIGRATE;
         if (str_eq(step, "share") || str_eq(step, "unshare-and-hold"))
                 return TO_SHARE;
-        if (v->op != &volume_ops[VOLUME_ACTIVATE])
+        if (!volume_job_is(v, VOLUME_ACTIVATE))
                 return TO_MANAGE;
         if (is_snapshot)
                 return TO_VIEW_SNAPSHOT;
@@ -68,9 +68,9 @@ static bool keeps_snapshots(const VolumeJob *v)
 
         if (!v->is_disk || (has_files(v) && !storage_has_chains(s)))
                 return false;
-        if (v->op == &volume_ops[VOLUME_STEP_CHAIN])
+        if (volume_job_is(v, VOLUME_STEP_CHAIN))
                 return !str_eq(step, "drop") && !str_eq(step, "replace");
-        return v->op == &volume_ops[VOLUME_SNAPSHOT] || v->op == &volume_ops[VOLUME_RESIZE];
+        return volume_job_is(v, VOLUME_SNAPSHOT) || volume_job_is(v, VOLUME_RESIZE);
 }
 
 static void describe_access(VolumeJob *v)
@@ -85,22 +85,18 @@ static void describe_access(VolumeJob *v)
         if (str_eq(mode, "shared"))
                 a->mode = MODE_SHARED;
         a->keeps_snapshots = keeps_snapshots(v);
-        a->discards_data = v->op == &volume_ops[VOLUME_ROLLBACK] || v->op == &volume_ops[VOLUME_CHECK_ROLLBACK] ||
-                           v->op == &volume_ops[VOLUME_FREE];
+        a->discards_data = volume_job_is(v, VOLUME_ROLLBACK) || volume_job_is(v, VOLUME_CHECK_ROLLBACK) ||
+                           volume_job_is(v, VOLUME_FREE);
         a->is_new_guest = json_get(v->args, "reclaim");
-        a->is_source = volume_op_has(v->op, OP_READS) || v->op == &volume_ops[VOLUME_TEMPLATE] ||
-                       v->op == &volume_ops[VOLUME_CLONE];
+        a->is_source =
+                volume_op_has(v->op, OP_READS) || volume_job_is(v, VOLUME_TEMPLATE) || volume_job_is(v, VOLUME_CLONE);
 }
 
-bool volume_job_meets_removal(const VolumeJob *v)
+int volume_finish_removal(Job *j, const VolumeJob *v, struct storaged_error *err)
 {
-        return v->op == &volume_ops[VOLUME_ACTIVATE] && !v->lock && removal_is_interrupted(v->core, v->volid);
-}
-
-int volume_job_finish_removal(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        (void) ret;
-        job_removal_finish(j, ((const VolumeJob *) request)->volid);
+        if (!volume_job_is(v, VOLUME_ACTIVATE) || v->lock || !removal_is_interrupted(v->core, v->volid))
+                return 0;
+        job_removal_finish(j, v->volid);
         return job_check_stop(j, err);
 }
 
@@ -142,30 +138,29 @@ static int await_luns(Job *j, const VolumeJob *v, struct storaged_error *err)
                             NULL, err);
 }
 
-int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int volume_take_lock(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        VolumeJob *v = request;
-        bool has_volume = volume_op_has(v->op, OP_VOLUME);
-        int r;
-
-        (void) ret;
         v->may_yield = job_volume_may_yield(j, v);
         if (volume_op_has(v->op, OP_LOCKED | OP_WRITES) && !volume_op_has(v->op, OP_LEASED | OP_READS))
                 TRY(job_local_group_check_change(j, v->storage, err));
-        if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
-                if (has_volume)
-                        TRY(job_storage_aliases_update(j, v->storage, err));
-                TRY(await_luns(j, v, err));
-                TRY(job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err));
-        }
-        if (!has_volume)
+        if (v->lock || !volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS))
                 return 0;
-        r = job_read_records(j, v->volid, &v->records, err);
-        if (r >= 0 && get_intent(v) == TO_RUN)
-                r = await_rollback(j, v, err);
+        if (volume_op_has(v->op, OP_VOLUME))
+                TRY(job_storage_aliases_update(j, v->storage, err));
+        TRY(await_luns(j, v, err));
+        return job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
+}
+
+int volume_check_records(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        if (!volume_op_has(v->op, OP_VOLUME))
+                return 0;
+        TRY(job_read_records(j, v->volid, &v->records, err));
+        if (get_intent(v) == TO_RUN)
+                TRY(await_rollback(j, v, err));
         describe_access(v);
         /* For an activation, postpone the access decision until after the in-use check, whose errors name the guest. */
-        return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
+        return volume_op_has(v->op, OP_LEASED) ? 0 : volume_access_next(v->records, &v->access, err);
 }
 
 int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err)
@@ -187,7 +182,7 @@ int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err)
  */
 static void note_removal(Job *j, VolumeJob *v)
 {
-        v->merge.is_noted = v->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] && str_ends_with(v->volname, ".qcow2") &&
+        v->merge.is_noted = volume_job_is(v, VOLUME_DELETE_SNAPSHOT) && str_ends_with(v->volname, ".qcow2") &&
                             !v->is_repeated && !v->access.is_move && !json_get(v->args, "reclaim");
         if (v->merge.is_noted)
                 job_removal_note(j, &(Removal) { v->volid, (char *) json_get_string(v->args, "snapshot"), v->user,
@@ -215,12 +210,10 @@ static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
         return v->merge.is_borrowed ? job_store_records(j, records, RECORDS_LEASE, v->lock, err) : 0;
 }
 
-int volume_change_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int volume_change_begin(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        VolumeJob *v = request;
         int r;
 
-        (void) ret;
         assert(v->lock && v->records);
         if (!lease_holds(&v->records->lease, v->core->node)) {
                 TRY(job_same_directory_check(j, v, err));
@@ -269,22 +262,20 @@ static bool ends_move_state(const VolumeJob *v)
         const enum volume_move_phase phase = v->records->move_state.state;
         const char *step = json_get_string(v->args, "step");
 
-        if (v->op == &volume_ops[VOLUME_ROLLBACK])
+        if (volume_job_is(v, VOLUME_ROLLBACK))
                 return volume_move_phase_is_of_snapshot(phase);
-        if (v->op != &volume_ops[VOLUME_STEP_CHAIN] || !volume_move_phase_is_of_merge(phase))
+        if (!volume_job_is(v, VOLUME_STEP_CHAIN) || !volume_move_phase_is_of_merge(phase))
                 return false;
         if (str_eq(step, "drop"))
                 return str_eq(json_get_string(v->args, "snapshot"), STORAGED_CHAIN_TOP);
         return str_eq(step, "add") || str_eq(json_get_string(v->args, "target"), STORAGED_CHAIN_TOP);
 }
 
-int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int volume_change_end(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        VolumeJob *v = request;
         int r = v->hold ? job_op_lock_finish(j, v->hold, err) : 0;
 
-        (void) ret;
         v->hold = op_lock_free(v->hold);
         if (v->merge.is_noted)
                 job_removal_end(j, v->volid, v->failure.code);
@@ -403,8 +394,10 @@ static int check_source_unlocked(Job *j, const VolumeJob *v, struct storaged_err
 /* Takes the volume's lock for a moment, to check the access and to show the operation lock to the other nodes. */
 static int announce_read(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        int r = volume_job_admit(j, v, NULL, err);
+        int r = volume_take_lock(j, v, err);
 
+        if (r >= 0)
+                r = volume_check_records(j, v, err);
         /* Guests may start and stop while a snapshot is read. */
         if (r == ACCESS_GRANT && pick_method(v, true) == COPY_FROM_SNAPSHOT) {
                 v->hold = op_lock_free(v->hold);
@@ -416,13 +409,11 @@ static int announce_read(Job *j, VolumeJob *v, struct storaged_error *err)
         return r;
 }
 
-int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int volume_read_begin(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        VolumeJob *v = request;
         enum copy_method method;
         int r;
 
-        (void) ret;
         assert(v->hold);
         if (!v->is_disk)
                 return check_source_unlocked(j, v, err);
@@ -459,14 +450,12 @@ static bool survives_cut_off(const VolumeJob *v)
                json_get(v->args, "snapshot") || json_get(v->args, "temporary-snapshot");
 }
 
-int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int volume_read_end(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        VolumeJob *v = request;
         int r = v->failure.code == 0 ? check_ctime(j, v, err) : 0;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int finished = job_op_lock_finish(j, v->hold, &why);
 
-        (void) ret;
         if (r < 0 || finished >= 0 || v->failure.code < 0)
                 return r;
         if (finished == -ESTALE || !is_cut_off(finished))

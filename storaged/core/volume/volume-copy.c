@@ -13,7 +13,9 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/config/guest-files.h"
 #include "core/config/traits.h"
@@ -436,7 +438,7 @@ static int conclude(Job *j, Copy *copy, int r, struct storaged_error *err)
                 (void) job_op_lock_finish(j, copy->request->hold, &why);
                 return r;
         }
-        r = volume_read_end(j, copy->request, NULL, err);
+        r = volume_read_end(j, copy->request, err);
         if (r < 0 && remove_copy(j, copy, &why) < 0)
                 job_log(j, "WARN: '%s' is no true copy, but can't be removed: %s", copy->volid, why.text);
         return r;
@@ -445,14 +447,18 @@ static int conclude(Job *j, Copy *copy, int r, struct storaged_error *err)
 static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Copy *copy = data;
-        VolumeCall stat = { .op = VOLUME_STAT, .storage = copy->request->storage, .volname = copy->request->volname };
+        VolumeJob *v = copy->request;
+        VolumeCall stat = { .op = VOLUME_STAT, .storage = v->storage, .volname = v->volname };
         AUTO_JSON *row = NULL;
-        int r = parse_target(copy, job_get_core(j), err);
+        int r;
 
+        TRY(volume_check_guests(j, v, CHECK_BEFORE_LOCK, err));
+        TRY(job_become_task(j, &(TaskSpec) { v->user, v->storage, v->volname, v->is_sync }, err));
+        r = parse_target(copy, job_get_core(j), err);
         if (r >= 0)
                 r = open_limit(j, copy, err);
         if (r >= 0)
-                r = volume_read_begin(j, copy->request, NULL, err);
+                r = volume_read_begin(j, copy->request, err);
         if (r >= 0)
                 r = job_volume(j, &stat, &row, err);
         if (r >= 0)
@@ -471,25 +477,11 @@ static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error
 
 void volume_copy_begin(VolumeJob *request)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Copy *copy = calloc(1, sizeof(*copy));
+        Copy *copy = xcalloc(1, sizeof(*copy));
 
-        if (!copy) {
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-                volume_job_end(request, NULL, &err);
-                return;
-        }
         *copy = (Copy) { .request = request, .out = -EBADF, .in = -EBADF };
         job_begin(request->core,
-                  &(JobSpec) { .name = request->op->task,
-                               .id = request->volname,
-                               .storage = request->storage,
-                               .volname = request->volname,
-                               .has_task = true,
-                               .is_sync = request->is_sync,
-                               .user = request->user,
-                               .run = copy_run,
-                               .data = copy,
+                  &(JobSpec) { request->op->task, request->volname, .run = copy_run, .data = copy,
                                .free_data = copy_free },
                   request->fn, request->userdata);
 }

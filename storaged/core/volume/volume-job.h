@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* An operation on a volume while it runs. For this room only; others include core/volume/volume.h. */
+/* An operation on a volume while it runs. Only the in-use check sees it from outside; others include volume.h. */
 #include "core/storage/call-lock.h"
 #include "core/storage/limit.h"
 #include "core/storage/storage.h"
 #include "core/volume/access.h"
+#include "core/volume/guest-check.h"
 #include "core/volume/lock.h"
 #include "core/volume/volume.h"
 
@@ -90,48 +91,69 @@ struct VolumeJob {
         void *userdata;
         Task *task;
         ClusterLock *lock;
-        bool wants_storage_lock;    /* its activation has asked for that in vain */
-        CallLock moment;            /* without OP_LOCKED: the storage's lock, while the worker needs it */
-        void (*next)(VolumeJob *j); /* after the step that runs as a job */
+        bool wants_storage_lock; /* its activation has asked for that in vain */
+        CallLock moment;         /* without OP_LOCKED: the storage's lock, while the worker needs it */
         Merge merge;
         OneShot *oneshot;
+        JobCall *worker_wait; /* while a worker has a call of the job */
         Limit *limit;
         bool is_stopped;        /* its task */
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
         OpLock *hold;
-        int64_t source_ctime;          /* with OP_READS: what it must still be at the end; or 0 */
-        bool has_stopped_writers;      /* with OP_READS: as in VolumeCall */
-        bool has_unasked_guest;        /* with OP_READS: a guest that takes no lease is on a node that is silent */
-        struct storaged_error writer;  /* with OP_READS: names a guest that may write, if the check has found one */
-        int stream_fd;                 /* the worker's end of a stream from or to another node; or -EBADF */
-        char *body;                    /* the worker's answer, kept during the last step */
-        struct storaged_error failure; /* likewise */
-        bool is_check_final; /* false: the in-use check is asked for the first time, before the lock is taken */
-        uint64_t check_usec; /* when it began; 0: it can't be repeated */
-        unsigned n_checks;
-        uint64_t repeat_until_usec;    /* after a timeout; 0: never, because the lock is its caller's */
-        struct storaged_error timeout; /* why a change was repeated */
-        void *checked;                 /* what the in-use check has found; or NULL */
-        void (*checked_free)(void *checked);
-        reply_fn before_end; /* or NULL; gets `checked` and the result, and calls volume_job_end() again */
+        int64_t source_ctime;            /* with OP_READS: what it must still be at the end; or 0 */
+        bool has_stopped_writers;        /* with OP_READS: as in VolumeCall */
+        bool has_unasked_guest;          /* with OP_READS: a guest that takes no lease is on a node that is silent */
+        struct storaged_error writer;    /* with OP_READS: names a guest that may write, if the check has found one */
+        int stream_fd;                   /* the worker's end of a stream from or to another node; or -EBADF */
+        char *body;                      /* the worker's last answer; or NULL */
+        struct storaged_error failure;   /* the worker's error, or why it can't get the lock back */
+        struct storaged_error job_error; /* why the job has ended before its worker */
+        uint64_t repeat_until_usec;      /* after a timeout; 0: never, because the lock is its caller's */
+        struct storaged_error timeout;   /* why a change was repeated */
+        GuestCheck *guest_check;         /* what the in-use check has found; or NULL */
 };
 
-/* Releases the lock, ends the task, answers unless that has happened, and frees the job. */
-void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err);
-typedef int volume_step_fn(Job *j, void *request, json_object **ret, struct storaged_error *err);
-/* Runs one step as a job. Then it calls `next`; after a failure, or without `next`, it ends the request. */
-void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j));
-/* The in-use check (the hook check_in_use) has no objection. */
-void volume_job_proceed(VolumeJob *j);
-/* Stops its work, as far as that can be stopped. `job` is the VolumeJob, which still ends in the usual way. */
-void volume_job_cancel(void *job);
+static inline bool volume_job_is(const VolumeJob *v, enum volume_op op)
+{
+        return v->op == &volume_ops[op];
+}
+
+/* Releases the lock, ends the task, answers unless that has happened, and frees the job. `reply` is unused with `err`.
+ */
+void volume_job_end(VolumeJob *j, const Reply *reply, const struct storaged_error *err);
 /* Only frees it. */
 void volume_job_free(VolumeJob *j);
-/* Callbacks for its worker; userdata is the job. */
-void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total);
-int volume_job_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err);
-/* volume-wipe.c: zeroes a volume that was removed, if its storage wants that. True: it does, and will end the job. */
-bool volume_wipe_begin(VolumeJob *j);
+
+/* --- volume-job.c */
+
+/* All steps of an operation, as a JobSpec.run. `request` is the VolumeJob. */
+int volume_job_run(Job *j, void *request, json_object **ret, struct storaged_error *err);
+/* Runs the in-use check, if a module provides one. */
+int volume_check_guests(Job *j, VolumeJob *v, enum guest_check_time time, struct storaged_error *err);
+
+/* --- volume-worker.c */
+
+/* Sends a call with the operation's arguments. Unless this fails, `done` gets the answer, and may free `v`. */
+int volume_worker_submit(VolumeJob *v, const char *op, worker_done_fn done, struct storaged_error *err);
+/* The same, but waits, and leaves the answer in v->body. */
+int volume_worker_run(Job *j, VolumeJob *v, const char *op, struct storaged_error *err);
+/* Likewise for an action of the plugin, in a worker of its own. Takes `params`. */
+int volume_worker_act(Job *j, VolumeJob *v, const char *action, json_object *params, uint64_t timeout_usec,
+                      struct storaged_error *err);
+/* Parses v->body, which is the answer to `op`. */
+int volume_worker_parse_answer(const VolumeJob *v, const char *op, json_object **ret, struct storaged_error *err);
+/* A worker asks before it commits: if the lock expired while it was stopped, it must not. `userdata` is the VolumeJob.
+ */
+int volume_worker_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err);
+/* Only a worker of its own can be cancelled. */
+bool volume_job_can_stop(const VolumeJob *v);
+/* Stops its work, as far as that can be stopped. `job` is the VolumeJob, which still ends in the usual way. */
+void volume_job_cancel(void *job);
+
+/* --- steps that only some operations take */
+
+/* volume-wipe.c: clears the data that the operation has removed, if its storage wants that. It then has no result. */
+int volume_wipe(Job *j, VolumeJob *v, struct storaged_error *err);
 /* The job has failed: if it was a removal, what it has left is wiped later. */
 void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *err);
 /* volume-merge.c: answers a worker that returns the lock, or has returned it. */
@@ -144,14 +166,17 @@ void volume_copy_begin(VolumeJob *request);
 /* --- admission.c */
 
 /* An activation first finishes the removal of a snapshot that a crash has interrupted. */
-bool volume_job_meets_removal(const VolumeJob *v);
-volume_step_fn volume_job_finish_removal;
-/* Takes the lock, reads the records, and decides. */
-volume_step_fn volume_job_admit;
+int volume_finish_removal(Job *j, const VolumeJob *v, struct storaged_error *err);
+/* Takes the lock that the operation needs, unless it has its caller's. */
+int volume_take_lock(Job *j, VolumeJob *v, struct storaged_error *err);
+/* Reads the volume's records, and decides by them. With OP_LEASED, activation_run() decides instead. */
+int volume_check_records(Job *j, VolumeJob *v, struct storaged_error *err);
 /* With OP_WRITES: after the in-use check, and after the worker. */
-volume_step_fn volume_change_begin, volume_change_end;
+int volume_change_begin(Job *j, VolumeJob *v, struct storaged_error *err);
+int volume_change_end(Job *j, VolumeJob *v, struct storaged_error *err);
 /* With OP_READS: before and after the worker. -ESTALE at the end: what it has read may be wrong. */
-volume_step_fn volume_read_begin, volume_read_end;
+int volume_read_begin(Job *j, VolumeJob *v, struct storaged_error *err);
+int volume_read_end(Job *j, VolumeJob *v, struct storaged_error *err);
 /* The access is granted: voids the holds that it overrides. */
 int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err);
 

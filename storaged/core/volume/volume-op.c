@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The operations on volumes, a row each: the worker's name for it, the type of its task, what the plugin must support,
- * how long the worker may be silent, and which steps of volume.c it takes. And how a job waits for one of them.
+ * how long the worker may be silent, and which steps of volume-job.c it takes. And how a job waits for one.
  */
 #include "core/volume/volume-job.h"
 

@@ -16,96 +16,13 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/lock.h"
 #include "core/config/traits.h"
 #include "core/job/task.h"
 #include "core/storage/action.h"
 #include "core/volume/wipe-leftovers.h"
-#include "wire/json.h"
-
-/* `key` may be NULL. */
-static int run(VolumeJob *j, const char *action, const char *key, const char *value, uint64_t timeout_usec,
-               worker_done_fn done, struct storaged_error *err)
-{
-        AUTO_JSON *args = json_object_new_object();
-        json_object *params = json_object_new_object();
-        const StorageConfig *s = core_find_usable(j->core, j->storage, err);
-        StorageCall call = { .op = "act",
-                             .fd = -1,
-                             .timeout_usec = timeout_usec,
-                             .done = done,
-                             .progress = volume_job_on_progress,
-                             .ask = volume_job_on_ask,
-                             .userdata = j };
-        int r = key ? json_add_string(params, key, value) : 0;
-
-        if (r >= 0)
-                r = json_add(args, "params", params);
-        if (r >= 0)
-                r = json_add_string(args, "action", action);
-        if (r < 0)
-                return error_set(err, r, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), action);
-        if (!s)
-                return err->code;
-        call.args = args;
-        return oneshot_run(j->core, s->type, s, &call, &j->oneshot, err);
-}
-
-static void on_reaped(void *userdata, const char *body, size_t len, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-
-        (void) body;
-        (void) len;
-        j->oneshot = NULL;
-        volume_job_end(j, NULL, err);
-}
-
-static void reap(VolumeJob *j)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (run(j, "reap", "volumes", json_get_string(j->args, "wiped"), WIPE_REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
-                volume_job_end(j, NULL, &err);
-}
-
-static int lock_again(Job *job, void *request, json_object **ret, struct storaged_error *err)
-{
-        VolumeJob *j = request;
-
-        (void) ret;
-        return job_lock_volume(job, j->storage, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &j->lock, err);
-}
-
-/* body: the names as a JSON string, separated by commas. */
-static void on_wiped(void *userdata, const char *body, size_t len, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-        struct storaged_error failure = STORAGED_ERROR_INIT;
-        AUTO_JSON *names = NULL;
-        int r;
-
-        j->oneshot = NULL;
-        if (err) {
-                volume_job_end(j, NULL, err);
-                return;
-        }
-        r = json_parse(body, len, &names);
-        if (r >= 0 && json_object_is_type(names, json_type_string) && json_object_get_string_len(names) == 0) {
-                volume_job_end(j, NULL, NULL); /* another removal does it */
-                return;
-        }
-        if (r >= 0)
-                r = json_add(j->args, "wiped", TAKE(names));
-        if (r >= 0) {
-                volume_job_step(j, lock_again, reap);
-                return;
-        }
-        (void) error_set(&failure, -EPROTO,
-                         "storage '%s': " MSG(WORKER_ANSWER_CANNOT_READ, "its worker's answer to '%s' can't be read"),
-                         j->storage, "wipe");
-        volume_job_end(j, NULL, &failure);
-}
+#include "wire/json-literal.h"
 
 static bool removes_data(const VolumeJob *j)
 {
@@ -125,27 +42,32 @@ void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *e
                 wipe_leftovers_soon(j->core);
 }
 
-static void purge(VolumeJob *j);
-
 /* The volume is gone already, so a purge that has met a stall can safely begin again. */
-static void on_purged(void *userdata, const char *body, size_t len, const struct storaged_error *err)
+static int purge(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        VolumeJob *j = userdata;
+        int r;
 
-        if (!err || err->code != -ETIMEDOUT || j->is_stopped || now_usec() >= j->repeat_until_usec) {
-                on_reaped(j, body, len, err);
-                return;
-        }
-        j->oneshot = NULL;
-        purge(j);
+        do
+                r = volume_worker_act(j, v, "purge", JSON_OBJECT(J_STRING("volume", v->volname)), 0, err);
+        while (r == -ETIMEDOUT && !v->is_stopped && now_usec() < v->repeat_until_usec);
+        return r;
 }
 
-static void purge(VolumeJob *j)
+static int wipe_and_reap(Job *j, VolumeJob *v, const char *verb, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *names = NULL; /* a string, separated by commas */
 
-        if (run(j, "purge", "volume", j->volname, 0, on_purged, &err) < 0)
-                volume_job_end(j, NULL, &err);
+        if (v->task && volume_job_is(v, VOLUME_FREE))
+                task_log(v->task, "%s is removed; %s its data", v->volid, verb);
+        else if (v->task)
+                task_log(v->task, "%s: %s the freed space", v->volid, verb);
+        TRY(volume_worker_act(j, v, "wipe", json_empty_object(), 0, err));
+        TRY(volume_worker_parse_answer(v, "wipe", &names, err));
+        if (str_eq(json_object_get_string(names), "")) /* another removal does it */
+                return 0;
+        TRY(job_lock_volume(j, v->storage, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &v->lock, err));
+        return volume_worker_act(j, v, "reap", JSON_OBJECT(J_STRING("volumes", json_object_get_string(names))),
+                                 WIPE_REAP_TIMEOUT_USEC, err);
 }
 
 static void on_purge_begun(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -163,33 +85,24 @@ static void purge_in_background(const VolumeJob *j, const StorageConfig *s)
                    NULL);
 }
 
-bool volume_wipe_begin(VolumeJob *j)
+int volume_wipe(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        const StorageConfig *s = config_find(j->core->config, j->storage);
+        const StorageConfig *s = config_find(v->core->config, v->storage);
         const char *verb = s && str_eq(storage_config_get(s, "saferemove"), "1") ? "zeroing" : "discarding";
-        bool purges = j->op == &volume_ops[VOLUME_FREE] && storage_has_follow_ups(s);
+        const bool purges = volume_job_is(v, VOLUME_FREE) && storage_has_follow_ups(s);
 
-        if (!purges && (!removes_data(j) || !wipe_is_wanted(s)))
-                return false;
-        if (json_get_bool(j->args, "reclaim", false)) {
+        if (!purges && (!removes_data(v) || !wipe_is_wanted(s)))
+                return 0;
+        if (json_get_bool(v->args, "reclaim", false)) {
                 if (purges)
-                        purge_in_background(j, s);
+                        purge_in_background(v, s);
                 else
-                        wipe_leftovers_soon(j->core);
-                return false;
+                        wipe_leftovers_soon(v->core);
+                return 0;
         }
-        storage_touch(j->core, j->storage);
-        j->lock = cluster_lock_release(j->lock);
-        if (purges) {
-                purge(j);
-                return true;
-        }
-        if (j->task && j->op == &volume_ops[VOLUME_FREE])
-                task_log(j->task, "%s:%s is removed; %s its data", j->storage, j->volname, verb);
-        else if (j->task)
-                task_log(j->task, "%s:%s: %s the freed space", j->storage, j->volname, verb);
-        if (run(j, "wipe", NULL, NULL, 0, on_wiped, &err) < 0)
-                volume_job_end(j, NULL, &err);
-        return true;
+        storage_touch(v->core, v->storage);
+        v->lock = cluster_lock_release(v->lock);
+        TRY(purges ? purge(j, v, err) : wipe_and_reap(j, v, verb, err));
+        free(TAKE(v->body));
+        return 0;
 }

@@ -20,8 +20,7 @@ bool job_volume_may_yield(Job *j, const VolumeJob *v)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(v->core->config, v->storage);
 
-        if (v->op != &volume_ops[VOLUME_ALLOC] && v->op != &volume_ops[VOLUME_CLONE] &&
-            v->op != &volume_ops[VOLUME_FREE])
+        if (!volume_job_is(v, VOLUME_ALLOC) && !volume_job_is(v, VOLUME_CLONE) && !volume_job_is(v, VOLUME_FREE))
                 return false;
         return storage_has_files(s) && s->is_shared &&
                (!schema_is_beside_pve(v->core->schema) || job_managed_get(j, v->storage, &ignored) > 0);
@@ -37,7 +36,7 @@ static int on_slow(sd_event_source *source, uint64_t usec, void *userdata)
         /* Don't release a lock that was already lost, because the loss must still make the commit fail. */
         if (!v->lock || cluster_lock_check(v->lock, NULL) < 0 || !volume_lock_is_breakable(v->core, name))
                 return 0;
-        if (v->op == &volume_ops[VOLUME_ALLOC] || cluster_lock_includes(v->lock, VOLUME_LOCK_PREFIX))
+        if (volume_job_is(v, VOLUME_ALLOC) || cluster_lock_includes(v->lock, VOLUME_LOCK_PREFIX))
                 v->lock = cluster_lock_release_from(v->lock, STORAGE_LOCK_PREFIX);
         return 0;
 }

@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → the in-use
- * check → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
- * locks and records are jobs. Callbacks connect them, so that a list or a path needs no job.
+ * The beginning and the end of an operation on a volume. volume_call() checks the request and opens its task. A plain
+ * question, such as a list or a path, then goes straight to the worker. Every other operation is one job: volume-job.c.
  */
 #include "core/module.h"
-#include "core/storage/stray-ask.h"
 #include "core/volume/volume-job.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -25,14 +21,9 @@
 #include "core/nodes/nodes.h"
 #include "core/storage/storage-aliases.h"
 #include "core/nodes/stream.h"
-#include "core/volume/activation.h"
-#include "core/volume/wipe-leftovers.h"
 #include "core/config/guest-files.h"
 #include "wire/json.h"
 #include "wire/volname.h"
-
-#define CHECKS_MAX 3 /* one image may hang for good */
-#define PATIENT_TIMEOUT_USEC (70 * USEC_PER_SEC)
 
 /* --- the end of a job */
 
@@ -47,8 +38,8 @@ void volume_job_free(VolumeJob *j)
         volume_merge_end(j);
         (void) op_lock_free(j->hold);
         free(j->records);
-        if (j->checked)
-                j->checked_free(j->checked);
+        if (j->guest_check)
+                j->guest_check->free(j->guest_check);
         if (j->op == &volume_ops[VOLUME_UPLOAD] && j->args && json_get_string(j->args, "path"))
                 (void) unlink(json_get_string(j->args, "path")); /* the spooled file, whatever the result */
         json_object_put(j->args);
@@ -94,20 +85,15 @@ static void job_report(const VolumeJob *j, json_object *result)
                                              .volname = json_object_get_string(result) + strlen(j->storage) + 1 });
 }
 
-void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err)
+void volume_job_end(VolumeJob *j, const Reply *reply, const struct storaged_error *err)
 {
-        Reply reply = { .data = result };
-        reply_fn before_end = TAKE(j->before_end);
+        json_object *result = reply && !err ? reply->data : NULL;
         struct storaged_error both = STORAGED_ERROR_INIT;
 
         /* The first attempt may have taken effect after all, and be the reason why this one fails. */
         if (err && err->code != -ETIMEDOUT && err->code != -ECANCELED && j->timeout.code < 0) {
                 (void) error_set(&both, -ETIMEDOUT, "%s; %s", j->timeout.text, err->text);
                 err = &both;
-        }
-        if (before_end) {
-                before_end(j->checked, &reply, err);
-                return;
         }
         if (volume_op_has(j->op, OP_USAGE))
                 storage_touch(j->core, j->storage);
@@ -124,417 +110,27 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
                         task_set_result(j->task, result);
                 task_finish(j->task, err);
         }
-        job_answer(j, &reply, err);
+        job_answer(j, reply, err);
         volume_job_free(j);
 }
 
-static json_object *result_volid(const VolumeJob *j, json_object *result)
-{
-        const char *volname = result ? json_get_string(result, "volume") : NULL;
-        AUTO(freep) char *volid = NULL;
-
-        if (!volname || str_printf(&volid, "%s:%s", j->storage, volname) < 0)
-                return NULL;
-        return json_object_new_string(volid);
-}
-
-static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err);
-
-/* The worker is done. A listing may be long: it is passed on as text. */
-static void job_answered(VolumeJob *j, const char *body, size_t len, const struct storaged_error *err)
-{
-        struct storaged_error failure = STORAGED_ERROR_INIT;
-        AUTO_JSON *result = NULL;
-        Reply raw = { .raw = body, .raw_len = len };
-
-        if (err ? repeat_after_stall(j, err) : volume_wipe_begin(j))
-                return;
-        if (err) {
-                failure = *err;
-                if (j->op == &volume_ops[VOLUME_ALLOC] && str_eq(failure.param, "name"))
-                        (void) snprintf(failure.param, sizeof(failure.param), "%s",
-                                        "filename"); /* the API's name for it */
-                volume_job_end(j, NULL, &failure);
-        } else if (!j->task && !volume_op_has(j->op, OP_GIVES_VOLUME)) {
-                if (volume_op_has(j->op, OP_USAGE))
-                        storage_touch(j->core, j->storage);
-                job_report(j, NULL);
-                job_answer(j, &raw, NULL);
-                volume_job_free(j);
-        } else if (json_parse(body, len, &result) < 0) {
-                (void) error_set(
-                        &failure, -EPROTO,
-                        "storage '%s': " MSG(WORKER_ANSWER_CANNOT_READ, "its worker's answer to '%s' can't be read"),
-                        j->storage, j->op->name);
-                volume_job_end(j, NULL, &failure);
-        } else if (volume_op_has(j->op, OP_GIVES_VOLUME)) {
-                AUTO_JSON *volid = result_volid(j, result);
-
-                volume_job_end(j, volid, NULL);
-        } else {
-                volume_job_end(j, result, NULL);
-        }
-}
-
-static void on_concluded(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-        const char *body = j->body ?: "null";
-
-        (void) reply;
-        job_answered(j, body, strlen(body), j->failure.code < 0 ? &j->failure : err);
-}
-
-/* Whether the operation's success may make records of the volume obsolete. */
-static bool changes_records(const VolumeJob *j)
-{
-        return volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK] ||
-               j->op == &volume_ops[VOLUME_STEP_CHAIN];
-}
-
-static void on_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-        volume_step_fn *conclude = volume_op_has(j->op, OP_READS) ? volume_read_end : volume_change_end;
-
-        j->oneshot = NULL;
-        j->yield = sd_event_source_disable_unref(j->yield);
-        volume_merge_end(j);
-        if (!j->hold && !j->merge.is_noted && (err || !changes_records(j))) {
-                job_answered(j, body, len, err);
-                return;
-        }
-        if (err)
-                j->failure = *err;
-        else
-                j->body = strndup(body, len);
-        job_begin(j->core, &(JobSpec) { j->op->name, j->volid, .run = conclude, .data = j }, on_concluded, j);
-}
-
-void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total)
+static void on_job_ended(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
 
-        if (j->task)
-                task_progress(j->task, done, total);
-        else if (j->zeroes && j->fn == job_call_on_reply) /* a part of a job's task */
-                job_call_on_progress(j->userdata, done, total);
-}
-
-static void on_log(void *userdata, int level, const char *text)
-{
-        VolumeJob *j = userdata;
-
-        if (level != STORAGED_LOG_WARNING || !volume_op_has(j->op, OP_WRITES))
-                return;
-        if (j->task)
-                task_log(j->task, "WARN: %s", text);
-        else if (j->fn == job_call_on_reply) /* a part of a job's task */
-                job_call_on_log(j->userdata, level, text);
-}
-
-/* A worker asks before it commits: if the lock expired while it was stopped, it must not. */
-int volume_job_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-        int r;
-
-        if (!volume_op_has(j->op, OP_LOCKED))
-                return call_lock_answer(&j->moment, j->core, j->storage, question, ret, err);
-        if ((j->merge.is_leased || j->zeroes) && (!j->lock || question == WORKER_RETURNS_LOCK))
-                return volume_merge_answer(j, question, err);
-        if (j->yield) /* the worker is about to look at the lock */
-                volume_yield_if_slow(j);
-        r = j->lock ? cluster_lock_check(j->lock, err) : 0;
-
-        return r < 0 || !j->lock ? r : cluster_lock_identify(j->lock, ret);
-}
-
-/* --- the steps */
-
-/* Its worker must not activate the storage first: that finishes some of them unreported, even in a dry run. */
-static bool repairs_removals(const VolumeJob *j, const StorageConfig *s)
-{
-        return j->op == &volume_ops[VOLUME_REPAIR] && storage_has_follow_ups(s);
-}
-
-/* Preallocating a volume and zeroing it take as long as writing it: too long for the storage's own worker. */
-static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
-{
-        const char *preallocation = storage_config_get(s, "preallocation");
-
-        if ((j->op == &volume_ops[VOLUME_FREE] && wipe_is_wanted(s)) || repairs_removals(j, s) || j->zeroes)
-                return true;
-        return volume_op_has(j->op, OP_LONG) || (j->op == &volume_ops[VOLUME_ALLOC] && preallocation &&
-                                                 (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));
-}
-
-static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err)
-{
-        const StorageConfig *s = core_find_usable(j->core, j->storage, err);
-        bool is_usable = s != NULL;
-        StorageCall call = { .op = op,
-                             .args = j->args,
-                             .fd = j->stream_fd >= 0 ? j->stream_fd : -1,
-                             .timeout_usec = j->op->timeout_s * USEC_PER_SEC,
-                             .is_pure = volume_op_has(j->op, OP_PURE),
-                             .done = done,
-                             .progress = volume_job_on_progress,
-                             .ask = volume_job_on_ask,
-                             .log = on_log,
-                             .limit = j->limit,
-                             .userdata = j };
-        int fd, r;
-
-        if (!s && volume_op_has(j->op, OP_PURE)) /* needs no access to the storage */
-                s = config_find(j->core->config, j->storage);
-        if (!s)
-                return err->code;
-        if (j->is_patient) /* the call itself may be the first to meet the stall */
-                call.timeout_usec = MAX(call.timeout_usec, PATIENT_TIMEOUT_USEC);
-        call.needs_activation = volume_op_needs_activation(j->op, s) && !repairs_removals(j, s);
-        if (!is_usable || job_is_long(j, s)) {
-                if (is_usable && !j->zeroes) /* zeroing reports its progress, which renews the timeout */
-                        call.timeout_usec = 0;
-                /* The worker has a copy; without ours the stream ends with it. `j` may be freed here. */
-                fd = j->stream_fd;
-                j->stream_fd = -EBADF;
-                r = oneshot_run(j->core, s->type, s, &call, &j->oneshot, err);
-                closep(&fd);
-                return r;
-        }
-        return storage_submit(j->core, s, &call, err);
-}
-
-/* Only a worker of its own can be cancelled. */
-static bool job_can_stop(const VolumeJob *j)
-{
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-
-        return s && job_is_long(j, s);
-}
-
-static void job_work(VolumeJob *j)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        assert(!volume_op_has(j->op, OP_WRITES | OP_READS) || j->lock || j->hold);
-        if (j->is_stopped && job_can_stop(j))
-                (void) error_set(&err, -ECANCELED, "storage '%s': " MSG(WAS_CANCELLED, "'%s' was cancelled"),
-                                 j->storage, j->op->name);
-        volume_yield_if_slow(j);
-        if (err.code < 0 || submit(j, j->op->name, on_done, &err) < 0)
-                on_done(j, NULL, 0, &err);
-}
-
-static void attributes_begin(VolumeJob *j);
-
-static void on_step_done(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-
-        if (err && !j->next && repeat_after_stall(j, err))
-                return;
-        if (err || !j->next)
-                volume_job_end(j, err ? NULL : reply->data, err);
+        if (j->worker_wait) /* storaged is stopping: see volume-worker.c */
+                j->job_error = *err;
         else
-                j->next(j);
+                volume_job_end(j, reply, err);
 }
 
-void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j))
+/* A listing may be long: it is passed on as text. */
+static void on_question_answered(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
-        j->next = next;
-        job_begin(j->core, &(JobSpec) { j->op->name, "", .run = run, .data = j }, on_step_done, j);
+        volume_job_end(userdata, &(Reply) { .raw = body, .raw_len = len }, err);
 }
 
-static void job_check_guests(VolumeJob *j)
-{
-        if (MODULE_HOOK(check_in_use))
-                MODULE_HOOK(check_in_use)(j);
-        else
-                volume_job_proceed(j);
-}
-
-static void job_admit(VolumeJob *j)
-{
-        j->is_check_final = true;
-        if (j->op == &volume_ops[VOLUME_COPY])
-                volume_copy_begin(j);
-        else if (volume_op_has(j->op, OP_READS))
-                volume_job_step(j, volume_read_begin, job_work);
-        else if (volume_op_has(j->op, OP_LOCKED | OP_LEASED | OP_WRITES))
-                volume_job_step(j, volume_job_admit, job_check_guests);
-        else
-                job_check_guests(j);
-}
-
-static int await_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        const VolumeJob *v = request;
-
-        (void) ret;
-        return job_storage_await(j, v->storage, err);
-}
-
-static void job_prepare(VolumeJob *j);
-static void job_prepare_patiently(VolumeJob *j);
-
-static void job_rewind(VolumeJob *j)
-{
-        j->lock = cluster_lock_release(j->lock);
-        free(TAKE(j->records));
-        if (j->checked)
-                j->checked_free(TAKE(j->checked));
-        j->before_end = NULL;
-        j->is_check_final = false;
-}
-
-static int pause_for_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        return job_sleep(j, USEC_PER_SEC, err) ?: await_storage(j, request, ret, err);
-}
-
-/*
- * If one OSD of many hangs, only the calls that need it time out. Starts and changes of a volume then begin again, and
- * leave their locks to others meanwhile. A second alloc or clone could make a second volume, and a call that gives up
- * a name could hit the volume that has taken it since.
- */
-static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err)
-{
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-        bool is_change = volume_op_has(j->op, OP_WRITES) && volume_op_has(j->op, OP_LOCKED);
-        bool frees_name = j->op == &volume_ops[VOLUME_FREE] || j->op == &volume_ops[VOLUME_RENAME] ||
-                          j->op == &volume_ops[VOLUME_TEMPLATE];
-
-        if (err->code != -ETIMEDOUT || frees_name || j->is_stopped || now_usec() >= j->repeat_until_usec ||
-            !(is_change || j->op == &volume_ops[VOLUME_ACTIVATE]) || !storage_has_follow_ups(s))
-                return false;
-        if (storage_get_status(j->core, s)->state == STORAGE_UNRESPONSIVE && !storage_may_be_stalled(j->core, s->id))
-                return false;
-        if (is_change)
-                j->timeout = *err;
-        j->failure = (struct storaged_error) STORAGED_ERROR_INIT;
-        j->merge = (Merge) { 0 };
-        j->n_checks = 0;
-        free(TAKE(j->body));
-        job_rewind(j);
-        volume_job_step(j, pause_for_storage, job_prepare);
-        return true;
-}
-
-/* The in-use check leaves out the images on a storage that does not answer, so after a stall it begins again. */
-static void job_change_or_repeat(VolumeJob *j)
-{
-        if (j->check_usec == 0 || !storage_has_stalled_since(j->core, j->storage, j->check_usec)) {
-                volume_job_step(j, volume_change_begin, job_work);
-                return;
-        }
-        job_rewind(j);
-        job_prepare_patiently(j);
-}
-
-static void job_change(VolumeJob *j)
-{
-        if (j->check_usec > 0 && storage_may_be_stalled(j->core, j->storage))
-                volume_job_step(j, await_storage, job_change_or_repeat);
-        else
-                job_change_or_repeat(j);
-}
-
-void volume_job_proceed(VolumeJob *j)
-{
-        if (!j->is_check_final)
-                job_admit(j);
-        else if (volume_op_has(j->op, OP_LEASED))
-                volume_job_step(j, activation_run, NULL);
-        else if (volume_op_has(j->op, OP_WRITES))
-                job_change(j);
-        else if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
-                attributes_begin(j);
-        else
-                job_work(j);
-}
-
-/* The in-use check has a first look before the lock is taken. */
-static void job_prepare(VolumeJob *j)
-{
-        j->check_usec = j->lock || ++j->n_checks == CHECKS_MAX ? 0 : now_usec();
-        if (volume_op_has(j->op, OP_WRITES | OP_READS) || j->op == &volume_ops[VOLUME_REPAIR])
-                job_check_guests(j);
-        else
-                job_admit(j);
-}
-
-/* A server dies unnoticed. Its status is cheap, and keeps this node from hanging with a lock that all nodes need. */
-static bool needs_live_server(const VolumeJob *j)
-{
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-
-        return storage_depends_on_server(s) && volume_op_has(j->op, OP_LOCKED) &&
-               volume_op_get_scope(j->op) == LOCK_STORAGE;
-}
-
-/* Starts and changes wait through a stall. They do so before the lock is taken, so that other nodes don't wait, too. */
-static void job_prepare_patiently(VolumeJob *j)
-{
-        if (j->is_patient && !j->lock && (storage_may_be_stalled(j->core, j->storage) || needs_live_server(j)))
-                volume_job_step(j, await_storage, job_prepare);
-        else
-                job_prepare(j);
-}
-
-static int ask_for_stray_devices(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        const VolumeJob *v = request;
-
-        (void) ret;
-        return job_stray_ask_nodes(j, v->storage, err);
-}
-
-static void job_ask_and_prepare(VolumeJob *j)
-{
-        const bool makes_volume = volume_op_has(j->op, OP_GIVES_VOLUME) && volume_op_has(j->op, OP_USAGE);
-        const bool allocates =
-                makes_volume || j->op == &volume_ops[VOLUME_RESIZE] || j->op == &volume_ops[VOLUME_SNAPSHOT];
-
-        if (allocates && stray_can_be_elsewhere(j->core, config_find(j->core->config, j->storage)))
-                volume_job_step(j, ask_for_stray_devices, job_prepare_patiently);
-        else
-                job_prepare_patiently(j);
-}
-
-static void on_limit_known(void *userdata)
-{
-        job_ask_and_prepare(userdata);
-}
-
-/* A part of a larger task is limited by that task, unless it is given a limit. */
-static void job_start(VolumeJob *j)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        LimitSpec spec = { .operation = volume_op_has(j->op, OP_MERGES) ? "move" : "migration",
-                           .storages = { j->storage },
-                           .user = j->user,
-                           .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
-
-        if (volume_job_meets_removal(j)) {
-                volume_job_step(j, volume_job_finish_removal, job_ask_and_prepare);
-        } else if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
-                job_ask_and_prepare(j);
-        } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-                volume_job_end(j, NULL, &err);
-        }
-}
-
-void volume_job_cancel(void *job)
-{
-        VolumeJob *j = job;
-
-        j->is_stopped = true;
-        if (j->oneshot)
-                oneshot_cancel(j->oneshot); /* other work is short, or waits for a lock with a timeout */
-}
+/* --- the task */
 
 static void answer_with_upid(VolumeJob *j)
 {
@@ -568,7 +164,7 @@ static int job_open_task(VolumeJob *j, struct storaged_error *err)
         if (r < 0)
                 return r;
         task_set_storage(j->task, j->storage, j->volname);
-        if (!job_can_stop(j))
+        if (!volume_job_can_stop(j))
                 task_set_unstoppable(j->task);
         task_on_cancel(j->task, volume_job_cancel, j);
         if (j->is_sync)
@@ -679,41 +275,6 @@ static int prepare_list(VolumeJob *j, struct storaged_error *err)
         if (r >= 0)
                 r = json_add(j->args, "ct_vmids", TAKE(array));
         return r < 0 ? error_set(err, r, "list: " MSG(OUT_OF_MEMORY, "out of memory")) : 0;
-}
-
-static void on_protected_set(void *userdata, const char *body, size_t len, const struct storaged_error *err)
-{
-        (void) body;
-        (void) len;
-        volume_job_end(userdata, NULL, err);
-}
-
-static void on_notes_set(void *userdata, const char *body, size_t len, const struct storaged_error *err)
-{
-        struct storaged_error failure = STORAGED_ERROR_INIT;
-        VolumeJob *j = userdata;
-
-        (void) body;
-        (void) len;
-        if (err || !json_get(j->args, "protected"))
-                volume_job_end(j, NULL, err);
-        else if (submit(j, "set_protected", on_protected_set, &failure) < 0)
-                volume_job_end(j, NULL, &failure);
-}
-
-static void attributes_begin(VolumeJob *j)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = 0;
-
-        if (json_get(j->args, "notes"))
-                r = submit(j, "set_notes", on_notes_set, &err);
-        else if (json_get(j->args, "protected"))
-                r = submit(j, "set_protected", on_protected_set, &err);
-        else
-                volume_job_end(j, NULL, NULL);
-        if (r < 0)
-                volume_job_end(j, NULL, &err);
 }
 
 /* --- the beginning */
@@ -889,6 +450,14 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         return 0;
 }
 
+/* Whether the operation takes none of the steps of volume_job_run() except the worker's call. */
+static bool is_plain_question(const VolumeJob *j)
+{
+        if (j->op->flags & ~(OP_VOLUME | OP_CONTROL | OP_DATA | OP_PURE))
+                return false;
+        return !j->is_patient || !storage_may_be_stalled(j->core, j->storage);
+}
+
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
 {
         json_object **upid = call->upid; /* the callback may free `call` when it gets the UPID */
@@ -906,7 +475,7 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 *j->handle = j;
         r = job_check(j, call, &err);
         if (r >= 0 && call->op == VOLUME_COPY) { /* it opens its own task */
-                job_prepare(j);
+                volume_copy_begin(j);
                 return;
         }
         if (r >= 0)
@@ -915,8 +484,10 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 r = job_open_task(j, &err);
         if (j->task && upid)
                 *upid = json_object_new_string(task_get_upid(j->task));
-        if (r >= 0)
-                job_start(j);
-        else
+        if (r >= 0 && is_plain_question(j))
+                r = volume_worker_submit(j, j->op->name, on_question_answered, &err);
+        else if (r >= 0)
+                job_begin(c, &(JobSpec) { j->op->name, "", .run = volume_job_run, .data = j }, on_job_ended, j);
+        if (r < 0)
                 volume_job_end(j, NULL, &err);
 }

@@ -22,7 +22,7 @@
 #include "core/volume/access.h"
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
-#include "core/volume/volume-job.h"
+#include "core/volume/lock.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

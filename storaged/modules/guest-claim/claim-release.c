@@ -7,7 +7,8 @@
 
 #include "base/log.h"
 #include "core/job/record.h"
-#include "core/volume/volume-job.h"
+#include "core/volume/access.h"
+#include "core/volume/lock.h"
 #include "host/guest-process.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest-domain/saved.h"

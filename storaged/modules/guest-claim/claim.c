@@ -2,8 +2,8 @@
 /*
  * Starts and ends claims, which are requests that clear the stale leases and migration tickets that block a volume.
  *
- * An activation or deactivation is first tried directly. Usually nothing blocks it, and then no job runs and no guest
- * is examined. That does not work for a change to the volume, which may reply with a task id before its outcome is
+ * An activation or deactivation is first tried directly. Usually nothing blocks it, and then only the core's job
+ * runs. That does not work for a change to the volume, which may reply with a task id before its outcome is
  * known. So for a change, the obstacles are cleared first.
  */
 #include "base/alloc.h"

@@ -34,20 +34,25 @@
 #define TURN_WAIT_USEC (120 * USEC_PER_SEC)
 
 typedef struct Checked {
+        GuestCheck base; /* first, so that checked_of() can cast */
         VolumeJob *request;
         char *volid;
         InventoryQuery query;
         Inventory guests;
         VEC(size_t) followers; /* the indexes of the guests whose configurations must be updated */
         VEC(int) locks;
-        json_object *result; /* the operation's result; after a rename, the volume's new id */
-        bool is_harmless;    /* guests can't be harmed, so only the size in their configurations matters */
-        bool is_noted;       /* the rename has been recorded on disk; see renamed.h */
+        bool is_harmless; /* guests can't be harmed, so only the size in their configurations matters */
+        bool is_noted;    /* the rename has been recorded on disk; see renamed.h */
 } Checked;
 
-static void checked_free(void *data)
+static Checked *checked_of(GuestCheck *check)
 {
-        Checked *g = data;
+        return (Checked *) check;
+}
+
+static void checked_free(GuestCheck *check)
+{
+        Checked *g = checked_of(check);
 
         if (g->is_noted)
                 rename_reconcile_later(g->request->core, g->volid);
@@ -56,19 +61,13 @@ static void checked_free(void *data)
                 closep(&g->locks.items[i]);
         VEC_DEINIT(&g->locks);
         VEC_DEINIT(&g->followers);
-        json_object_put(g->result);
         free(g->volid);
         free(g);
 }
 
-static bool is_op(const VolumeJob *request, enum volume_op op)
-{
-        return request->op == &volume_ops[op];
-}
-
 static bool is_upload(const VolumeJob *request)
 {
-        return is_op(request, VOLUME_UPLOAD) || is_op(request, VOLUME_PARTIAL_FINISH);
+        return volume_job_is(request, VOLUME_UPLOAD) || volume_job_is(request, VOLUME_PARTIAL_FINISH);
 }
 
 static void report(const VolumeJob *request, const char *line)
@@ -164,8 +163,9 @@ static bool may_have_chain(const VolumeJob *request)
 
 static bool changes_chain(const VolumeJob *request)
 {
-        return may_have_chain(request) && (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-                                           is_op(request, VOLUME_ROLLBACK) || volume_op_has(request->op, OP_DRY_RUN));
+        return may_have_chain(request) &&
+               (volume_job_is(request, VOLUME_SNAPSHOT) || volume_job_is(request, VOLUME_DELETE_SNAPSHOT) ||
+                volume_job_is(request, VOLUME_ROLLBACK) || volume_op_has(request->op, OP_DRY_RUN));
 }
 
 static int check_device_paths(const Checked *g, const StorageConfig *s, struct storaged_error *err)
@@ -184,9 +184,9 @@ static int check_chain(Job *j, Checked *g, struct storaged_error *err)
 
         const bool is_device = s->type->naming == STORAGED_NAMING_LVM;
         AUTO(freep) char *deleted = NULL;
-        int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
+        int r = is_device && volume_job_is(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
 
-        if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT)) {
+        if (!volume_job_is(g->request, VOLUME_DELETE_SNAPSHOT)) {
                 if (r < 0)
                         return r;
                 return in_use_check_chain(&g->guests, g->volid, NULL, err);
@@ -245,7 +245,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                 r = check_chain(j, g, err);
         if (r >= 0 && intent == IN_USE_CHANGE)
                 r = check_overlay(j, g, err);
-        if (r >= 0 && (is_op(g->request, VOLUME_DELETE_SNAPSHOT) || is_op(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
+        if (r >= 0 && (volume_job_is(g->request, VOLUME_DELETE_SNAPSHOT) ||
+                       volume_job_is(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
                 r = in_use_check_snapshot(&g->guests, g->volid, json_get_string(g->request->args, "snapshot"), err);
         INVENTORY_EACH (guest, &g->guests) {
                 const DiskRef *n = NULL;
@@ -280,12 +281,13 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
 
 static enum in_use_intent intent_of(const VolumeJob *request)
 {
-        if (is_op(request, VOLUME_FREE))
+        if (volume_job_is(request, VOLUME_FREE))
                 return IN_USE_FREE;
         if (volume_op_has(request->op, OP_ENDS_VOLUME))
                 return IN_USE_RENAME;
-        const bool keeps_content = is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-                                   is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM);
+        const bool keeps_content = volume_job_is(request, VOLUME_SNAPSHOT) ||
+                                   volume_job_is(request, VOLUME_DELETE_SNAPSHOT) ||
+                                   volume_job_is(request, VOLUME_RESIZE) || volume_job_is(request, VOLUME_RECLAIM);
         return keeps_content ? IN_USE_CHANGE : IN_USE_REWRITE;
 }
 
@@ -303,16 +305,14 @@ static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
  * Reads the part of the list of guests that is gathered before the volume's lock is taken. Only one request per storage
  * does so at a time. Otherwise a script that frees hundreds of volumes would start a helper process for each.
  */
-static int preview_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int preview(Job *j, Checked *g, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
         AUTO(freep) char *name = NULL;
-        Checked *g = data;
         int r = str_printf(&name, "guests-%s", g->request->storage) < 0
                         ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
                         : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
 
-        (void) ret;
         /*
          * For a request from Proxmox VE, rely on the guest configurations of nodes that don't answer, because Proxmox
          * VE could not undo its earlier steps after a refusal. That is safe on a managed storage, where each of its
@@ -362,15 +362,13 @@ static const DiskRef *find_listed_base(const Guest *guest, const DiskRef *disk)
  * Finds the guests that write to the source of a copy. Refuses while one writes to a snapshot file of the volume, which
  * then has newer data. A node that does not answer is no reason to refuse here, since it must not prevent a backup.
  */
-static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int check_source(Job *j, Checked *g, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        Checked *g = data;
         const VolumeCall list = { VOLUME_LIST_SNAPSHOTS, g->request->storage, g->request->volname };
         const InventoryQuery q = { INVENTORY_VISIBLE, .volid = g->volid, .trusts_configs = true };
         AUTO_JSON *snapshots = NULL;
 
-        (void) ret;
         if (!g->request->has_stopped_writers ||
             (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0))
                 (void) job_inventory(j, &q, &g->guests, &ignored);
@@ -394,14 +392,12 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
 }
 
 /* Checks that no guest depends on activation at boot, which the repair of a volume group switches off. */
-static int check_repair(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int check_repair(Job *j, const VolumeJob *request, struct storaged_error *err)
 {
-        const VolumeJob *request = data;
         const StorageConfig *s = config_find(request->core->config, request->storage);
         AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code"), "unchecked", "1"), *repairs = NULL;
         const bool is_shared_group = s && s->is_shared && storage_get_volume_group(s);
 
-        (void) ret;
         if (!is_shared_group || json_get(request->args, "unchecked"))
                 return 0;
         JSON_SET(args, J_BOOL01("dry_run", true));
@@ -534,18 +530,15 @@ static int check_handover(Job *j, const Checked *g, struct storaged_error *err)
         return 0;
 }
 
-static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int check_under_lock(Job *j, Checked *g, struct storaged_error *err)
 {
-        Checked *g = data;
-
-        (void) ret;
         if (is_upload(g->request))
                 return check_upload(j, g, err);
-        if (is_op(g->request, VOLUME_ACTIVATE))
+        if (volume_job_is(g->request, VOLUME_ACTIVATE))
                 return check_activation(j, g, err);
-        if (is_op(g->request, VOLUME_HANDOVER))
+        if (volume_job_is(g->request, VOLUME_HANDOVER))
                 return check_handover(j, g, err);
-        if (is_op(g->request, VOLUME_DEACTIVATE))
+        if (volume_job_is(g->request, VOLUME_DEACTIVATE))
                 return job_check_in_use(j, g->volid, NULL, IN_USE_RELEASE, err);
         if (g->is_harmless)
                 return prepare_size_followers(j, g, err);
@@ -554,16 +547,15 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
 
 /* --- updating the guests' configurations after a volume was renamed or resized */
 
-static int follow_size_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int update_sizes(Job *j, GuestCheck *check, json_object *result, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const Checked *g = data;
+        const Checked *g = checked_of(check);
         const VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = g->request->volname };
         AUTO_JSON *stat = NULL;
         int r;
 
-        (void) ret, (void) err;
-        job_undo(j);
+        (void) result, (void) err;
         r = job_volume(j, &call, &stat, &why);
         for (size_t i = 0; r >= 0 && i < g->followers.n; i++) {
                 const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
@@ -581,18 +573,17 @@ static int follow_size_run(Job *j, void *data, json_object **ret, struct storage
         return 0;
 }
 
-static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int update_names(Job *j, GuestCheck *check, json_object *result, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Checked *g = data;
-        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->result), .with_snapshots = true };
-        VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
+        Checked *g = checked_of(check);
         AUTO_JSON *path = NULL;
-        int r;
 
-        (void) ret;
-        job_undo(j);
-        r = fault_point("rename.following");
+        if (!result) /* the worker has not named the new volume */
+                return 0;
+        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(result), .with_snapshots = true };
+        VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
+        int r = fault_point("rename.following");
         if (r == 0)
                 r = job_volume(j, &call, &path, &why);
         pair.to_path = json_get_string(path, "path");
@@ -610,7 +601,7 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
                                          pair.from, pair.to, guest->id, why.text);
                 if (str_printf(
                             &line,
-                            is_op(g->request, VOLUME_TEMPLATE)
+                            volume_job_is(g->request, VOLUME_TEMPLATE)
                                     ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
                                     : "guest %s now has '%s'",
                             guest->id, pair.to) >= 0)
@@ -618,47 +609,6 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
         }
         g->is_noted = job_rename_forget(j, g->volid, &why) < 0;
         return 0;
-}
-
-static void on_followed(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Checked *g = userdata;
-
-        (void) reply;
-        volume_job_end(g->request, g->result, err);
-}
-
-static void on_changed(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Checked *g = userdata;
-        bool is_rename = !get_size_rule(g->request);
-
-        /* Release the volume's lock first, because libvirt's hook may be waiting for it. */
-        g->request->lock = cluster_lock_release(g->request->lock);
-        g->result = json_object_get(reply->data);
-        if (err || (is_rename && !g->result))
-                on_followed(g, NULL, err);
-        else
-                job_begin(g->request->core,
-                          &(JobSpec) { .name = "follow",
-                                       .id = g->volid,
-                                       .run = is_rename ? follow_run : follow_size_run,
-                                       .data = g },
-                          on_followed, g);
-}
-
-static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        Checked *g = userdata;
-
-        (void) reply;
-        if (err) {
-                volume_job_end(g->request, NULL, err);
-                return;
-        }
-        if (g->followers.n > 0)
-                g->request->before_end = on_changed;
-        volume_job_proceed(g->request);
 }
 
 /* --- deciding which volume operations need the in-use check */
@@ -680,7 +630,7 @@ static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
                str_eq(name.format, "raw");
 }
 
-static bool is_concerned(const VolumeJob *request)
+static bool is_concerned(const VolumeJob *request, enum guest_check_time time)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
         json_object *args = request->args;
@@ -701,68 +651,52 @@ static bool is_concerned(const VolumeJob *request)
                        (may_have_chain(request) || (request->is_disk && !request->has_stopped_writers));
         if (is_upload(request))
                 return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");
-        if (is_op(request, VOLUME_ACTIVATE))
+        if (volume_job_is(request, VOLUME_ACTIVATE))
                 return s->is_shared && !json_get(args, "snapshot") && !json_get_bool(args, "force", false) &&
                        !str_eq(json_get_string(args, "mode"), "read-only");
-        if (is_op(request, VOLUME_HANDOVER))
+        if (volume_job_is(request, VOLUME_HANDOVER))
                 return s->is_shared && !str_eq(json_get_string(args, "step"), "prepare");
-        if (is_op(request, VOLUME_DEACTIVATE))
+        if (volume_job_is(request, VOLUME_DEACTIVATE))
                 return !json_get(args, "snapshot") && !json_get(args, "only_lease") && !json_get(args, "follow");
         return volume_op_has(request->op, OP_WRITES) &&
-               (!is_harmless(request, s) || (get_size_rule(request) && request->is_check_final));
+               (!is_harmless(request, s) || (get_size_rule(request) && time == CHECK_UNDER_LOCK));
 }
 
-static Checked *checked_new(VolumeJob *request)
+static GuestCheck *checked_new(VolumeJob *request)
 {
-        Checked *g = calloc(1, sizeof(*g));
-        int r;
+        Checked *g = xcalloc(1, sizeof(*g));
 
-        if (!g)
-                return NULL;
+        g->base.free = checked_free;
         if (is_upload(request))
-                r = str_printf(&g->volid, "%s:%s/%s", request->storage, json_get_string(request->args, "content") ?: "",
-                               json_get_string(request->args, "filename"));
+                g->volid = xasprintf("%s:%s/%s", request->storage, json_get_string(request->args, "content") ?: "",
+                                     json_get_string(request->args, "filename"));
         else
-                r = str_printf(&g->volid, "%s:%s", request->storage, request->volname);
-        if (r < 0) {
-                free(g);
-                return NULL;
-        }
+                g->volid = xstrdup(request->volid);
         g->request = request;
         g->is_harmless =
                 get_size_rule(request) && is_harmless(request, config_find(request->core->config, request->storage));
         g->query = in_use_get_query(g->volid, intent_of(request));
-        g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
+        g->query.with_layers |= volume_job_is(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
         g->query.part = INVENTORY_BEFORE_LOCK;
-        return g;
+        return &g->base;
 }
 
-void check_in_use(VolumeJob *request)
+int check_in_use(Job *j, VolumeJob *request, enum guest_check_time time, GuestCheck **check, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = "check", .run = request->is_check_final ? check_run : preview_run };
-        Checked *g;
+        if (volume_job_is(request, VOLUME_REPAIR) && time == CHECK_BEFORE_LOCK)
+                return check_repair(j, request, err);
+        if (!is_concerned(request, time))
+                return 0;
+        if (!*check)
+                *check = checked_new(request);
+        Checked *g = checked_of(*check);
 
-        if (is_op(request, VOLUME_REPAIR) && !request->is_check_final) {
-                volume_job_step(request, check_repair, volume_job_proceed);
-                return;
-        }
-        if (!is_concerned(request)) {
-                volume_job_proceed(request);
-                return;
-        }
-        if (!request->checked) {
-                request->checked = checked_new(request);
-                request->checked_free = checked_free;
-        }
-        spec.data = g = request->checked;
-        if (!g) {
-                (void) error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-                volume_job_end(request, NULL, &err);
-                return;
-        }
-        spec.id = g->volid;
         if (volume_op_has(request->op, OP_READS))
-                spec.run = check_source_run;
-        job_begin(request->core, &spec, on_checked, g);
+                return check_source(j, g, err);
+        if (time == CHECK_BEFORE_LOCK)
+                return preview(j, g, err);
+        TRY(check_under_lock(j, g, err));
+        if (g->followers.n > 0)
+                g->base.update_guests = get_size_rule(request) ? update_sizes : update_names;
+        return 0;
 }

@@ -9,7 +9,7 @@
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
-#include "core/volume/volume-job.h"
+#include "core/volume/volume.h"
 #include "modules/snapshot/snapshot.h"
 #include "wire/json-literal.h"
 

@@ -26,7 +26,7 @@
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
-#include "core/volume/volume-job.h"
+#include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-control/control.h"
 #include "modules/guest/inventory.h"

@@ -38,10 +38,10 @@ void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *user
 }
 
 /* Skips the operation lock. test_one_writer.py tests that lock, which takes several nodes. */
-int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err);
-int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+int __wrap_volume_read_begin(Job *j, VolumeJob *v, struct storaged_error *err);
+int __wrap_volume_read_begin(Job *j, VolumeJob *v, struct storaged_error *err)
 {
-        (void) j, (void) request, (void) ret, (void) err;
+        (void) j, (void) v, (void) err;
         return 0;
 }
 
