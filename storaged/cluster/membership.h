@@ -79,6 +79,21 @@ uint64_t membership_get_stall_usec(const Membership *m);
 
 /* All members sorted by id, including this node. Valid until the event loop runs again. */
 const Member *membership_get_members(const Membership *m, size_t *ret_n);
+
+static inline const Member *membership_get_range(const Membership *m, const Member **ret_end)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(m, &n);
+
+        *ret_end = n > 0 ? members + n : members;
+        return members;
+}
+
+/* Loops over those members, and declares `member`. The loop must not wait. */
+#define MEMBER_EACH(member, membership)                                                             \
+        for (const Member *member##_end, *member = membership_get_range(membership, &member##_end); \
+             member != member##_end; member++)
+
 const Member *membership_find(const Membership *m, const char *name);
 /* True if a member may have this numeric address, and also if the addresses are not known. */
 bool membership_has_address(const Membership *m, const char *ip);

@@ -155,17 +155,14 @@ static int on_grace_over(sd_event_source *source, uint64_t usec, void *userdata)
 
 static void gather_ask(Gather *g, const GatherSpec *spec)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(g->core->members, &n);
-
-        for (size_t i = 0; i < n; i++) {
-                Question *s = get_question(g, spec, members[i].name);
-                const char *const nodes[] = { members[i].name, NULL };
+        MEMBER_EACH (m, g->core->members) {
+                Question *s = get_question(g, spec, m->name);
+                const char *const nodes[] = { m->name, NULL };
                 EverywhereCall call = {
                         .nodes = nodes, .method = "GET", .path = spec->path, .fn = on_answer, .userdata = s
                 };
 
-                if (s->is_asked || !members[i].is_online)
+                if (s->is_asked || !m->is_online)
                         continue;
                 s->is_asked = true;
                 if (everywhere_ask(g->core, &call) < 0)

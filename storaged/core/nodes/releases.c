@@ -41,10 +41,7 @@ bool release_is_absent(const Core *c, const char *node)
 
 bool releases_are_announced(const Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local && !release_is_announced(c, m->name))
                         return false;
         return true;
@@ -62,10 +59,7 @@ bool release_is_before(const Core *c, const char *node, const char *release)
 
 const char *releases_find_before(const Core *c, const char *release)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local && release_is_before(c, m->name, release))
                         return m->name;
         return NULL;
@@ -93,10 +87,7 @@ int release_check(const Core *c, const char *node, struct storaged_error *err)
 
 int releases_check(const Core *c, struct storaged_error *err)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (release_check(c, m->name, err) < 0)
                         return -EOPNOTSUPP;
         return 0;
@@ -148,11 +139,9 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         EverywhereCall call = { .method = "GET", .path = "/clock" };
         const Core *c = job_get_core(j);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         (void) data;
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (needs_asking(c, m))
                         strlist_append(&nodes, m->name);
         if (nodes.n == 0)

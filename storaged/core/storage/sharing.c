@@ -30,10 +30,7 @@ bool sharing_can_be_asked(const StorageConfig *s)
 
 int sharing_list_nodes(const Core *c, const StorageConfig *s, StrList *ret)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)))
                         strlist_append(ret, m->name);
         return 0;

@@ -53,12 +53,10 @@ int vg_check_node_names(const Core *c, const char *users, struct storaged_error 
 int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList named = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         if (users && strlist_split(&named, users, SEPARATORS) < 0)
                 return error_oom(err);
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 const char *node = m->is_local ? c->node : m->name;
                 const bool is_user = named.n > 0 ? strlist_has(&named, node) : vg_is_used_on(c->config, vg, node);
 
@@ -70,12 +68,9 @@ int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList
 
 int vg_list_other_members(const Core *c, const StrList *except, StrList *ret, struct storaged_error *err)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
         if (!strlist_has(except, c->node) && strlist_adds(ret, c->node) < 0)
                 return error_oom(err);
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local && !strlist_has(except, m->name) && strlist_adds(ret, m->name) < 0)
                         return error_oom(err);
         return 0;

@@ -48,12 +48,10 @@ static bool may_change_group(const Core *c, const char *node, const char *vg)
 bool volume_locks_are_agreed_on(const Core *c, const char *storage)
 {
         const char *vg = storage_get_volume_group(config_find(c->config, storage));
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         if (!vg)
                 return volume_locks_are_agreed(c);
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local && !release_is_announced(c, m->name) && may_change_group(c, m->name, vg))
                         return false;
         return membership_is_cluster(c->members) && membership_is_settled(c->members);

@@ -80,11 +80,8 @@ static int settle_all(Job *j, void *data, struct storaged_error *err)
 
 static bool has_offline_member(const Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_online)
+        MEMBER_EACH (m, c->members)
+                if (!m->is_online)
                         return true;
         return false;
 }

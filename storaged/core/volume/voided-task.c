@@ -70,13 +70,10 @@ void voided_task_stop(Core *c, const char *volid, const char *node, const char *
 
 static bool is_worth_waiting(const Core *c, const char *volid, uint64_t waited_usec)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
+        MEMBER_EACH (m, c->members) {
+                AUTO(freep) char *id = make_id(volid, m->name);
 
-        for (size_t i = 0; i < n; i++) {
-                AUTO(freep) char *id = make_id(volid, members[i].name);
-
-                if (!members[i].is_online || running_is_late(c, members[i].name))
+                if (!m->is_online || running_is_late(c, m->name))
                         continue;
                 if (waited_usec < ANSWER_USEC && background_task_has(c, &stop_step, id))
                         return true;

@@ -66,13 +66,11 @@ static int read_present(Job *j, const Tar *backup, PresentGuests *now, struct st
         const InventoryQuery all = { INVENTORY_VISIBLE }, some = { INVENTORY_VISIBLE, .trusts_configs = true };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/moves" }, &now->move_states, &why);
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_online && !members[i].is_local)
+        MEMBER_EACH (m, job_get_core(j)->members)
+                if (!m->is_online && !m->is_local)
                         r = error_set(&why, -EHOSTDOWN, PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node),
-                                      members[i].name);
+                                      m->name);
         if (r >= 0)
                 r = job_inventory(j, &all, &now->inventory, &why);
         if (r < 0) {

@@ -124,8 +124,6 @@ static bool is_damaged(const BackupRule *rule, const TarMember *m)
  */
 static void drop_members(const Core *c, const TarMember *m, StrBuf *ret)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         AUTO(freep) char *text = strndup(m->data, m->len);
 
         if (!text)
@@ -134,8 +132,8 @@ static void drop_members(const Core *c, const TarMember *m, StrBuf *ret)
                 const char *line = strsep(&rest, "\n");
                 bool is_member = false;
 
-                for (size_t i = 0; i < n; i++)
-                        is_member |= members[i].id == strtoul(line, NULL, 10);
+                MEMBER_EACH (member, c->members)
+                        is_member |= member->id == strtoul(line, NULL, 10);
                 if (!is_member)
                         strbuf_addf(ret, "%s\n", line);
         }

@@ -45,8 +45,6 @@ static void block_by_error(const Core *c, Planner *p, DrainVolume *v, const stru
 static int find_nodes(const Core *c, const Drain *d, StrList *nodes, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, d->storage);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         if (!s)
                 return error_set_param(err, -ENOENT, "storage",
@@ -64,11 +62,11 @@ static int find_nodes(const Core *c, const Drain *d, StrList *nodes, struct stor
                                  s->id);
         if (storage_config_is_enabled_on(s, c->node))
                 strlist_append(nodes, c->node);
-        for (size_t i = 0; i < n; i++) {
-                if (members[i].is_local || !storage_config_is_enabled_on(s, members[i].name))
+        MEMBER_EACH (m, c->members) {
+                if (m->is_local || !storage_config_is_enabled_on(s, m->name))
                         continue;
-                if (!s->is_shared || (nodes->n == 0 && members[i].is_online))
-                        strlist_append(nodes, members[i].name);
+                if (!s->is_shared || (nodes->n == 0 && m->is_online))
+                        strlist_append(nodes, m->name);
         }
         if (nodes->n == 0)
                 return error_set(err, -EHOSTDOWN,

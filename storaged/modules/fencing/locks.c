@@ -60,13 +60,11 @@ static int job_visit(Job *j, const char *node, Breaking *b, struct storaged_erro
 int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r = 0;
 
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_online)
-                        strlist_append(&offline, members[i].name);
+        MEMBER_EACH (m, job_get_core(j)->members)
+                if (!m->is_online)
+                        strlist_append(&offline, m->name);
         for (size_t i = 0; r >= 0 && i < offline.n; i++) {
                 AUTO(breaking_deinit) Breaking b = { .is_dry_run = true };
 

@@ -63,13 +63,11 @@ static int ask_other_members(Job *j, const char *uuid, Answers *ret, struct stor
         AUTO(freep) char *path = xasprintf("/guests?depth=visible&layers=0&name=%s", uuid);
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         EverywhereCall ask = { .method = "GET", .path = path };
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
 
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_local)
-                        strlist_append(&nodes, members[i].name);
+        MEMBER_EACH (m, job_get_core(j)->members)
+                if (!m->is_local)
+                        strlist_append(&nodes, m->name);
         if (nodes.n == 0)
                 return 0;
         ask.nodes = (const char *const *) nodes.items;

@@ -365,14 +365,12 @@ void problems_of_blocked_starts(Problems *list)
 {
         AUTO(strlist_deinit) StrList lost = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(list->core->members, &n);
 
         if (!membership_is_settled(list->core->members) || !membership_is_quorate(list->core->members)) {
                 problem_undecided(list, START_BLOCKED_ALARM, NULL);
                 return;
         }
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, list->core->members)
                 if (!m->is_online)
                         strlist_append(&lost, m->name);
         VEC_EACH (node, &lost)

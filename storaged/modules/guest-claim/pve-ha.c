@@ -363,11 +363,8 @@ static const BackgroundTask node_background_task = {
 
 static void on_members(Core *c, const BackgroundEvent *e)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
         (void) e;
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 if (m->is_online)
                         JSON_SET(get_notes(c, m->name), J_BOOL01("online", true), J_BOOL01("new", true));
                 if (get_gone_usec(c, m->name) == 0 || background_task_has(c, &node_background_task, m->name))

@@ -399,13 +399,11 @@ static int is_needed_elsewhere(Job *j, const char *uuid, struct storaged_error *
 {
         AUTO(strlist_deinit) StrList resources = STRLIST_INIT, nodes = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         /* A node of 0.6.0 publishes a stopped guest only if that has no record. */
         if (releases_find_before(c, "0.7.0"))
                 return 0;
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local)
                         strlist_append(&nodes, m->name);
         TRY(job_keep_nodes_that_define(j, uuid, &nodes, err));

@@ -14,11 +14,9 @@ int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory all = { 0 };
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, job_get_core(j)->members)
                 if (!m->is_online && !m->is_local)
                         strlist_append(&offline, m->name);
         r = job_add_published_guests(j, &offline, &all, err);

@@ -58,12 +58,10 @@ static bool applies(const Core *c, json_object *note)
 static int has_successor(Job *j, json_object *note, json_object *record, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
         const bool is_unfinished =
                 json_get(record, "superseded") && str_eq(json_get_string(record, "node"), job_get_core(j)->node);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, job_get_core(j)->members)
                 if (!m->is_local)
                         strlist_append(&nodes, m->name);
         TRY(job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err));

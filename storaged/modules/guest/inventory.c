@@ -340,12 +340,10 @@ static bool is_silent(const Asking *a, const char *node)
 static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
-        for (size_t i = 0; i < n; i++)
-                if (is_silent(a, members[i].name))
-                        strlist_append(&silent, members[i].name);
+        MEMBER_EACH (m, job_get_core(j)->members)
+                if (is_silent(a, m->name))
+                        strlist_append(&silent, m->name);
         return job_add_published_guests(j, &silent, v, err);
 }
 

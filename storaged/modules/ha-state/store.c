@@ -352,16 +352,14 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
 {
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         int r;
 
         if (c->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
-        for (size_t i = 0; i < n; i++) {
-                strlist_append(&s->names, members[i].name);
-                if (!members[i].is_online && !members[i].is_local)
-                        strlist_append(&offline, members[i].name);
+        MEMBER_EACH (m, c->members) {
+                strlist_append(&s->names, m->name);
+                if (!m->is_online && !m->is_local)
+                        strlist_append(&offline, m->name);
         }
         strlist_sort(&s->names);
         r = job_in_io_thread(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);

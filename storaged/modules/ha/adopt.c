@@ -179,10 +179,8 @@ int job_ha_adopt(Job *j, const HaSection *resource, bool accepts_softdog, StrLis
         AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
         AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
         const NodeAnswer *chosen = NULL;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, job_get_core(j)->members)
                 if (m->is_online || m->is_local)
                         strlist_append(&online, m->name);
         TRY(ask(j, resource, &online, true, &checked, err));

@@ -14,10 +14,7 @@
 
 static const char *find_offline_node(const Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_online)
                         return m->name;
         return NULL;

@@ -361,11 +361,9 @@ const MemberCommand command_reload = { .has_task = true, .is_change = true, .run
 static int check_voters(const Core *c, uint64_t expected, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf others = STRBUF_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         const uint64_t votes = membership_count_votes(c->members, true);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (m->is_online && !m->is_local)
                         strbuf_addf(&others, "%s%s", others.len > 0 ? ", " : "", m->name);
         if (votes <= expected || others.len == 0)

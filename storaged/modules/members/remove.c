@@ -31,12 +31,9 @@
 /* Finds the member by its id, since the running Corosync may know it under another name than the file. */
 static const Member *find_member(const Core *c, json_object *node)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (size_t i = 0; i < n; i++)
-                if (members[i].id == coroconf_get_number(node, "nodeid", 0))
-                        return &members[i];
+        MEMBER_EACH (m, c->members)
+                if (m->id == coroconf_get_number(node, "nodeid", 0))
+                        return m;
         return membership_find(c->members, coroconf_get_name(node));
 }
 
@@ -78,15 +75,13 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         AUTO(strlist_deinit) StrList others = STRLIST_INIT;
         const Core *c = job_get_core(j);
         const Member *m = membership_find(c->members, name);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         AUTO(removed_deinit) RemovedNodes removed = { 0 };
 
         if (m && node_has_own_name(c, m) > 0)
                 return job_held_volumes(j, name, ret, err);
-        for (size_t i = 0; i < n; i++)
-                if (&members[i] != m)
-                        strlist_append(&others, members[i].is_local ? c->node : members[i].name);
+        MEMBER_EACH (member, c->members)
+                if (member != m)
+                        strlist_append(&others, member->is_local ? c->node : member->name);
         TRY(job_in_io_thread(j, load_removed, &removed, err));
         for (size_t i = 0; i < removed.n; i++)
                 if (!str_eq(removed.items[i].name, name))

@@ -6,25 +6,20 @@
 
 bool move_keeps_nodes(const Core *c, const StorageConfig *from, const StorageConfig *to)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
         if (!from || !to || !from->is_shared)
                 return true;
-        for (size_t i = 0; i < n; i++)
-                if (storage_config_is_enabled_on(from, members[i].name) &&
-                    !storage_config_is_enabled_on(to, members[i].name))
+        MEMBER_EACH (m, c->members)
+                if (storage_config_is_enabled_on(from, m->name) && !storage_config_is_enabled_on(to, m->name))
                         return false;
         return to->is_shared;
 }
 
 bool move_is_on_several_nodes(const Core *c, const StorageConfig *s)
 {
-        size_t n = 0, n_enabled = 0;
-        const Member *members = membership_get_members(c->members, &n);
+        size_t n_enabled = 0;
 
-        for (size_t i = 0; i < n; i++)
-                n_enabled += storage_config_is_enabled_on(s, members[i].name);
+        MEMBER_EACH (m, c->members)
+                n_enabled += storage_config_is_enabled_on(s, m->name);
         return s->is_shared && n_enabled > 1;
 }
 

@@ -150,11 +150,9 @@ int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_
         EverywhereCall call = { .method = "GET", .path = "/pve" };
         AUTO(strlist_deinit) StrList online = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
 
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, job_get_core(j)->members) {
                 if (!m->is_online && !offline)
                         return error_set(err, -EHOSTDOWN,
                                          MSG(OFFLINE_STORAGED_PLUGIN_PVE,

@@ -96,12 +96,9 @@ int job_separate_command(Job *j, enum separate_phase phase, json_object *args, s
 
 const char *separate_find_runner(const Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (size_t i = 0; i < n; i++)
-                if (members[i].is_online && !members[i].is_local)
-                        return members[i].name;
+        MEMBER_EACH (m, c->members)
+                if (m->is_online && !m->is_local)
+                        return m->name;
         return NULL;
 }
 

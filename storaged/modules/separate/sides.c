@@ -45,13 +45,10 @@ bool side_has_sessions(const Job *j, const SeparateStorage *row)
 
 int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
         (void) err;
-        for (size_t i = 0; i < n; i++)
-                if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)))
-                        strlist_append(ret, members[i].name);
+        MEMBER_EACH (m, c->members)
+                if (!str_eq(m->name, node) && (!s || side_lists(s, m->name)))
+                        strlist_append(ret, m->name);
         return 0;
 }
 
@@ -137,11 +134,9 @@ static int list_nodes(const Core *c, const StorageConfig *s, const char *node, b
 static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
 {
         const SeparateStorage *before = separate_storages_find(&s->storages, storage->id);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
-        for (size_t i = 0; i < n; i++)
-                if (!str_eq(members[i].name, s->node) && !side_lists(storage, members[i].name))
+        MEMBER_EACH (m, c->members)
+                if (!str_eq(m->name, s->node) && !side_lists(storage, m->name))
                         return false;
         return before && str_eq(before->nodes, "");
 }

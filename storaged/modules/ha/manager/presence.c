@@ -243,10 +243,7 @@ static void read_fenced(Job *j, HaPresence *p)
 /* Whether all online nodes receive heartbeats as messages. A node whose clusterfs is down does not set "hears". */
 static bool can_all_hear(const Core *c, const HaPresence *p)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if ((m->is_online || m->is_local) && !json_get_bool(json_get(p->files, m->name), "hears", false))
                         return false;
         return true;
@@ -312,10 +309,8 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (m->is_online && get_heartbeat(c, m->name) && !ha_presence_is_alive(c, m->name))
                         strlist_append(&silent, m->name);
         for (size_t i = 0; i < silent.n; i++)
@@ -325,11 +320,9 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
 
 static int note_members(Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - ha_module_state(c)->presence->read_usec);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (m->is_online && note_time(ha_module_state(c)->presence, m->name, "member", read_usec) < 0)
                         return -ENOMEM;
         return 0;

@@ -85,12 +85,10 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
         AUTO(knocks_deinit) Knocks k = { 0 };
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         int r = migration_networks->n > 0 ? job_fencing_state_load(d->job, &fencing_state, err) : 0;
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
         if (r < 0)
                 return r;
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 if (!m->is_online || m->is_local)
                         continue;
                 if (port > 0 && add_knock(&k, m, m->ip, port) < 0)

@@ -130,15 +130,13 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
         Core *c = m->core;
         DeadHolders *h = m->holders, old;
         unsigned changes = h->changes;
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
         int r = 0;
 
         strlist_append(&s.online, c->node);
-        for (size_t i = 0; i < n; i++) {
-                strlist_append(&s.members, members[i].name);
-                if (members[i].is_online)
-                        strlist_append(&s.online, members[i].name);
+        MEMBER_EACH (member, c->members) {
+                strlist_append(&s.members, member->name);
+                if (member->is_online)
+                        strlist_append(&s.online, member->name);
         }
         h->n_scans++;
         /* Look for offline nodes only with quorum. Without quorum, this node is the one that is cut off. */

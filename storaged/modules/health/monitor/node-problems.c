@@ -91,10 +91,7 @@ void problems_of_members(Problems *list)
 
 void problems_of_releases(Problems *list)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(list->core->members, &n);
-
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, list->core->members) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const Problem p = { "NODE_TOO_OLD", SEVERITY_ERROR, .member = m->name,
                                     .remedy = "install the newer packages on that node, and restart storaged and "

@@ -247,16 +247,14 @@ int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storage
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(start_deinit) Start s = { g, is_arriving };
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
         GUEST_EACH_DISK_REF (disk, g)
                 if (disk_ref_is_drive(disk) && move_is_switching(disk->path))
                         return error_set(err, -ESTALE, "disk %s is being replaced by its copy: start the guest again",
                                          disk->path);
-        for (size_t i = 0; i < n; i++)
-                if (!members[i].is_local)
-                        strlist_append(&nodes, members[i].name);
+        MEMBER_EACH (m, job_get_core(j)->members)
+                if (!m->is_local)
+                        strlist_append(&nodes, m->name);
         if (nodes.n == 0 || g->disk_refs.n == 0)
                 return 0;
         if (!has_shareable(g))

@@ -48,14 +48,11 @@ static bool logs_out(const Config *config, const Defining *d, const char *node)
 
 static int list_leaving(const Core *c, const Defining *d, StrList *ret)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
         if (logs_out(c->config, d, c->node))
                 strlist_append(ret, c->node);
-        for (size_t i = 0; i < n; i++)
-                if (logs_out(c->config, d, members[i].name))
-                        strlist_append(ret, members[i].name);
+        MEMBER_EACH (m, c->members)
+                if (logs_out(c->config, d, m->name))
+                        strlist_append(ret, m->name);
         return 0;
 }
 

@@ -27,10 +27,8 @@
 static int read_guests(Job *j, Inventory *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        size_t n = 0;
-        const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, job_get_core(j)->members)
                 strlist_append(&nodes, m->name);
         TRY(job_inventory_of_configs(j, NULL, ret, err));
         return job_add_published_guests(j, &nodes, ret, err);

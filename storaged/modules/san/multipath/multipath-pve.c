@@ -25,10 +25,7 @@ typedef struct FileCall {
 /* Whether there is another member on which Proxmox VE manages multipath (`is_able`), or on which it does not. */
 static bool has_other_node(const Core *c, bool is_able)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (!m->is_local &&
                     json_get_bool(json_get(c->node_records, m->name), PVE_MULTIPATH_ABILITY, false) == is_able)
                         return true;

@@ -50,10 +50,8 @@ static int check_missing_nodes(const Core *c, const char *group, struct storaged
 {
         AUTO_JSON *fenced = read_fenced(c);
         const LoneSide side = lone_side_describe(c);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
 
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 MissingNode node;
 
                 if (m->is_online)
