@@ -457,8 +457,7 @@ static int read_config(Cli *c, const char *file, char **ret)
         if (r < 0)
                 return cli_param_error(c, "file", "can't read '%s': %s", file, strerror(-r));
         if (t.nul_line > 0)
-                return cli_param_error(c, "file", "'%s' is not a storage.cfg: line %u contains a NUL byte", file,
-                                       t.nul_line);
+                return cli_param_error(c, "file", "'%s' is not a storage.cfg: " TEXTFILE_NUL_MESSAGE, file, t.nul_line);
         for (size_t i = 0; i < t.n_lines; i++)
                 if (t.lines[i].is_legacy && t.lines[i].s[strspn(t.lines[i].s, " \t")] != '#')
                         return cli_param_error(

@@ -285,7 +285,9 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         r = users_parse(text, len, &u);
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
-                                 r == -EBADMSG ? MSG(CONTAINS_NUL_BYTES, "it contains NUL bytes; repair or restore it")
+                                 r == -EBADMSG ? MSG(CONTAINS_NUL_BYTES,
+                                                     "it contains NUL bytes, so it is damaged, or is UTF-16 "
+                                                     "without a byte-order mark; repair or restore it")
                                                : strerror(-r));
         /* Reload user.cfg first, so that this node notices the file's previous change before our change can hide it. */
         (void) cluster_file_refresh(job_get_core(j), &users_file);

@@ -2,8 +2,7 @@
 /*
  * Converts text files to UTF-8, whichever editor has saved them. The C library's iconv does the conversion.
  *
- * A UTF-16 file is converted as a whole. It is recognised by its byte-order mark, or else because most of its
- * characters have one byte that is 0.
+ * A UTF-16 file is converted as a whole. It is recognised only by its byte-order mark.
  *
  * Any other file is read as UTF-8, and only its invalid bytes are converted from Windows-1252. They are converted one
  * by one, because two people may have edited the file with different encodings.
@@ -57,27 +56,14 @@ static void convert(iconv_t cd, const char *bytes, size_t len, size_t unit, StrB
         }
 }
 
-static bool is_plain(unsigned char c)
-{
-        return (c >= 0x20 && c < 0x7f) || c == '\t' || c == '\n' || c == '\r';
-}
-
-/* Detects UTF-16. Returns the name of the encoding, or NULL if the text is not UTF-16. */
+/* Returns the encoding that the byte-order mark names, or NULL if the text has no mark of UTF-16. */
 static const char *find_utf16(const unsigned char *p, size_t len)
 {
-        size_t little = 0, big = 0;
-
         if (len >= 2 && p[0] == 0xff && p[1] == 0xfe)
                 return "UTF-16LE";
         if (len >= 2 && p[0] == 0xfe && p[1] == 0xff)
                 return "UTF-16BE";
-        for (size_t i = 0; len % 2 == 0 && i < len; i += 2) {
-                little += is_plain(p[i]) && p[i + 1] == 0;
-                big += p[i] == 0 && is_plain(p[i + 1]);
-        }
-        if (little > len / 4)
-                return "UTF-16LE";
-        return big > len / 4 ? "UTF-16BE" : NULL;
+        return NULL;
 }
 
 static int add_legacy(Reader *r, const char *byte)

@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Reads text files as people save them, and returns UTF-8 lines. Accepts a byte-order mark, UTF-16, CR LF or CR line
- * endings, a missing final newline, some bytes in Windows-1252 or Latin-1, and no-break spaces (which become plain
- * ones). The functions are pure, and are fuzzed.
+ * Reads text files as people save them, and returns UTF-8 lines. Accepts a byte-order mark, UTF-16 with that mark, CR
+ * LF or CR line endings, a missing final newline, some bytes in Windows-1252 or Latin-1, and no-break spaces (which
+ * become plain ones). The functions are pure, and are fuzzed.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
 #include <storaged/cleanup.h>
+
+#include "base/message.h"
+
+/* The format of the message for TextFile.nul_line. */
+#define TEXTFILE_NUL_MESSAGE                                                                                        \
+        MSG(LINE_HAS_NUL_BYTE, "line %u has a NUL byte, so the file is damaged, or is UTF-16 without a byte-order " \
+                               "mark")
 
 typedef struct TextLine {
         const char *s;  /* UTF-8, up to the newline; may hold NUL bytes */

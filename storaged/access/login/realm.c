@@ -245,8 +245,9 @@ static int check_target(const char *bytes, size_t len, const RealmChange *change
         int r = domains_decode(bytes, len, ret_text);
 
         if (r == -EBADMSG)
-                return error_set(
-                        err, r, MSG(DOMAINS_CFG_CONTAINS_NUL_BYTE, "domains.cfg contains a NUL byte: repair it first"));
+                return error_set(err, r,
+                                 MSG(DOMAINS_CFG_CONTAINS_NUL_BYTE, "domains.cfg contains a NUL byte: repair it first; "
+                                                                    "it may be UTF-16 without a byte-order mark"));
         if (r >= 0)
                 r = domains_parse(*ret_text, &all);
         if (r < 0)

@@ -56,9 +56,7 @@ static int find_foreign(Config *c, const Schema *schema, const TextFile *t, Sect
         char shown[64];
 
         if (line > 0) {
-                c->foreign = xasprintf(
-                        MSG(LINE_HAS_NUL_BYTE_DAMAGED, "line %u has a NUL byte, so the file is damaged or not a text"),
-                        line);
+                c->foreign = xasprintf(TEXTFILE_NUL_MESSAGE, line);
         } else if (!str_eq(t->encoding, "UTF-8") && (line = first_unreadable_line(t)) > 0) {
                 c->foreign = xasprintf(MSG(LINE_CANNOT_READ, "line %u can't be read as %s"), line, t->encoding);
         } else {

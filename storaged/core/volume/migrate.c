@@ -182,7 +182,7 @@ static int read_disks(Core *c, void *data, struct storaged_error *err)
         if (r >= 0)
                 r = guestconf_disks(text, len, &m->volumes);
         return r < 0 ? error_set(err, r, "guest %u: " MSG(CANNOT_READ_ITS_DISKS, "can't read its disks from %s: %s"),
-                                 m->vmid, path ? path : p->cluster, fs_strerror(r))
+                                 m->vmid, path ? path : p->cluster, guestconf_strerror(r))
                      : 0;
 }
 

@@ -228,7 +228,7 @@ static int report(const GuestFile *file, int r, struct storaged_error *err)
 {
         return error_set(
                 err, r, MSG(CANNOT_READ_CONFIG_GUEST_NODE, "can't read the configuration of guest %u on node '%s': %s"),
-                file->vmid, file->node, fs_strerror(r));
+                file->vmid, file->node, guestconf_strerror(r));
 }
 
 static bool is_wanted(const Reading *g, const char *node)

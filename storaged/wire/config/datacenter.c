@@ -126,6 +126,8 @@ int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, 
                 TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
         else
                 return -ENOMEM;
+        if (file.nul_line > 0)
+                TRY(ignored_add(ignored, file.nul_line, TEXTFILE_NUL_MESSAGE, file.nul_line));
         for (size_t i = 0; i < file.n_lines; i++)
                 TRY(add_line(&reader, &file.lines[i], (unsigned) i + 1));
         *ret = TAKE(options);

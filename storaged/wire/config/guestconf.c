@@ -13,6 +13,7 @@
 #include <storaged/error.h>
 
 #include "base/parse.h"
+#include "base/fs.h"
 #include "base/textfile.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -469,12 +470,32 @@ static void read_machines(Text rest, Guest *g)
         *found |= is_old(m);
 }
 
+/* A configuration in UTF-16 without a byte-order mark would seem to name no disk. One with only NUL bytes has none. */
+static bool is_unreadable(const TextFile *file)
+{
+        if (file->nul_line == 0 || (file->text[0] != '\0' && file->text[1] != '\0'))
+                return false;
+        for (size_t i = 0; i < file->len; i++)
+                if (file->text[i] != '\0' && file->text[i] != '\n')
+                        return true;
+        return false;
+}
+
+const char *guestconf_strerror(int r)
+{
+        if (r == -EILSEQ)
+                return MSG(DAMAGED_OR_UTF16, "it is damaged, or is UTF-16 without a byte-order mark: save it as UTF-8");
+        return fs_strerror(r);
+}
+
 int guestconf_read(const char *text, size_t len, Guest *ret)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
         Entry e = { 0 };
         int r = textfile_read(text, len, 0, &file);
 
+        if (r >= 0 && is_unreadable(&file))
+                return -EILSEQ;
         for (Text rest = { file.text, file.len }; r >= 0 && next_entry(&rest, &e);)
                 r = read_entry(&e, ret);
         if (r >= 0)

@@ -16,9 +16,12 @@
  * Appends the volume ids of the disks that a running guest uses, each once, in the order of the file: scsiN, virtioN,
  * sataN, ideN, efidisk0 and tpmstate0 of a virtual machine, rootfs and mpN of a container. Of the CD-ROMs only the
  * cloud-init drive counts. Unused disks, paths (/dev/…) and sections (snapshots, pending changes) do not count. -E2BIG:
- * there are more than GUESTCONF_DISKS_MAX; other errors are those of textfile_read().
+ * there are more than GUESTCONF_DISKS_MAX. -EILSEQ: the text is in no known encoding. Other errors are those of
+ * textfile_read().
  */
 int guestconf_disks(const char *text, size_t len, StrList *ret);
+/* Describes an error in reading a configuration. */
+const char *guestconf_strerror(int r);
 /*
  * Sets the name, lock, order, needs and comments of a zeroed guest; deinit it also after an error. Paths are left as
  * they are written. -E2BIG: there are more than GUESTCONF_NEEDS_MAX.

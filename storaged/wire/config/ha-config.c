@@ -589,6 +589,8 @@ int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len
 
         TRY(textfile_read(text, len, 0, &lines));
         TRY(section_file_parse(&lines, &parsed));
+        if (lines.nul_line > 0)
+                TRY(ignored_add(&c->ignored[file], lines.nul_line, TEXTFILE_NUL_MESSAGE, lines.nul_line));
         for (size_t i = 0; i < parsed.n_warnings; i++)
                 TRY(ignored_add(&c->ignored[file], parsed.warnings[i].line, "%s", parsed.warnings[i].text));
         for (size_t i = 0; r >= 0 && i < parsed.n_sections; i++) {

@@ -81,6 +81,20 @@ class Lines(LoginTest):
         self.d.pvesm("realm", "modify", "pve", "--default", "--digest", digest)
         self.assertEqual(Path(self.root, "etc/pve/domains.cfg").read_text(), "pve: pve\n\tcomment Hi\n\tdefault 1\n")
 
+    def test_utf_16_without_a_mark_is_named(self):
+        files = {"datacenter.cfg": "bwlimit: default=10\n", "ha/resources.cfg": "vm: 100\n",
+                 "priv/storaged/notifications.cfg": "settings: all\n"}
+        for name, text in files.items():
+            path = Path(self.root, "etc/pve", name)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(text.encode("utf-16-le"))
+
+        def named():
+            rows = self.d.get("/nodes/localhost/doctor")
+            return {r["summary"].partition(":")[0] for r in rows if "UTF-16 without a byte-order mark" in r["summary"]}
+
+        wait_until(lambda: named() == set(files), "doctor names the encoding of each file", pause=0.1)
+
     def test_piped_password_is_decoded(self):
         forms = ("utf-8-sig", "\n"), ("utf-8", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n")
         for number, (encoding, end) in enumerate(forms):
@@ -93,7 +107,7 @@ class Lines(LoginTest):
     def test_a_file_that_is_too_large_is_reported_with_the_limit(self):
         for name in ("storage.cfg", "user.cfg", "cluster.cfg", "datacenter.cfg", "ha/resources.cfg"):
             path, message = Path(self.root, "etc/pve", name), f"{name} is larger than the limit of "
-            path.parent.mkdir(exist_ok=True)
+            path.parent.mkdir(parents=True, exist_ok=True)
             run("truncate", "-s", "200M", path)
             wait_until(lambda: message in self.d.pvesm("doctor", check=False).out, f"doctor reports {name}", pause=0.2)
             self.assertEqual(self.d.pvesm("doctor", check=False).rc, 1)

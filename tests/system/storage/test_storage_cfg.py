@@ -97,8 +97,8 @@ class Reading(DaemonTest):
         """One file as Notepad, a Mac, a careless conversion or two people save it: the same storages, and none is lost."""
         text = "# B\u00fcro\ndir: one\n\tpath /x/\n\tdisable\n\nnfs: filer\n\tserver 10.0.0.1\n\texport /vm\n\tdisable\n"
         crlf = text.replace("\n", "\r\n")
-        forms = {"mark": text.encode("utf-8-sig"), "UTF-16": crlf.encode("utf-16"), "UTF-16BE": crlf.encode("utf-16-be"),
-                 "UTF-16LE": text.encode("utf-16-le"), "CR LF": crlf.encode(), "CR": text.replace("\n", "\r").encode(),
+        forms = {"mark": text.encode("utf-8-sig"), "UTF-16": crlf.encode("utf-16"), "UTF-16BE": ("\ufeff" + crlf).encode("utf-16-be"),
+                 "CR LF": crlf.encode(), "CR": text.replace("\n", "\r").encode(),
                  "Windows-1252": text.encode("cp1252"), "no last newline": text.rstrip().encode(),
                  "no-break spaces": text.replace("\t", "\xa0").replace(": ", ":\xa0").encode(),
                  "Windows-1252, no-break spaces": text.replace("\t", "\xa0").replace(": ", ":\xa0").encode("cp1252"),
@@ -134,7 +134,8 @@ class Reading(DaemonTest):
 
     def test_another_file_by_mistake_is_not_written(self):
         for data, cause in ((b"defaults {\n\tfind_multipaths strict\n}\n", "line 1 is 'defaults {'"),
-                            (f"dir: one\n\tpath {self.tmp}/x\n\n".encode() + b"\0" * 4096, "line 4 has a NUL byte")):
+                            (f"dir: one\n\tpath {self.tmp}/x\n\n".encode() + b"\0" * 4096, "line 4 has a NUL byte"),
+                            ("dir: one\n\tpath /x\n".encode("utf-16-le"), "UTF-16 without a byte-order mark")):
             with self.subTest(cause):
                 with open(self.d.config, "wb") as f:
                     f.write(data)

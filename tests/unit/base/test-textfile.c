@@ -97,7 +97,7 @@ static size_t encode(const char *encoding, const char *text, char *buf, size_t s
         return size - room;
 }
 
-static void utf16_with_and_without_mark(void **state)
+static void utf16_needs_its_mark(void **state)
 {
         static const char *const encodings[] = { "UTF-16LE", "UTF-16BE" };
         char buf[256];
@@ -108,7 +108,10 @@ static void utf16_with_and_without_mark(void **state)
                 TextFile t;
 
                 reads_as(buf, n, 0, SAMPLE);
-                reads_as(buf + 2, n - 2, 0, SAMPLE);
+                assert_int_equal(textfile_read(buf + 2, n - 2, 0, &t), 0);
+                assert_string_equal(t.encoding, "UTF-8");
+                assert_int_equal(t.nul_line, 1);
+                textfile_deinit(&t);
                 assert_int_equal(textfile_read(buf, n, 0, &t), 0);
                 assert_string_equal(t.encoding, encodings[i]);
                 assert_int_equal(t.n_lines, 4);
@@ -185,7 +188,7 @@ int main(void)
                 cmocka_unit_test(line_endings_and_boms),
                 cmocka_unit_test(trailing_blanks_are_optional),
                 cmocka_unit_test(unicode_spaces),
-                cmocka_unit_test(utf16_with_and_without_mark),
+                cmocka_unit_test(utf16_needs_its_mark),
                 cmocka_unit_test(legacy_encoding_is_read_and_reported),
                 cmocka_unit_test(line_offsets),
                 cmocka_unit_test(nul_bytes_are_reported),

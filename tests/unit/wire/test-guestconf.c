@@ -46,6 +46,8 @@ static void add_form(StrBuf *b, const char *form, const char *text)
 
         if (str_eq(form, "mark"))
                 strbuf_adds(b, "\xef\xbb\xbf");
+        if (is_wide)
+                strbuf_adds(b, is_big ? "\xfe\xff" : "\xff\xfe");
         for (; *text; text++) {
                 if (is_big)
                         strbuf_addc(b, '\0');
@@ -76,6 +78,23 @@ static void any_encoding(void **state)
                 assert_string_equal(disks.items[0], "st:100/vm-100-disk-0.raw");
                 assert_string_equal(disks.items[1], "st:100/b.raw");
         }
+}
+
+static void utf16_without_mark_is_refused(void **state)
+{
+        static const char *const forms[] = { "UTF-16LE", "UTF-16BE" };
+        AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+                AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+                add_form(&b, forms[i], "scsi0: st:100/a.raw\n");
+                assert_int_equal(guestconf_disks(b.data + 2, b.len - 2, &disks), -EILSEQ);
+        }
+        assert_non_null(strstr(guestconf_strerror(-EILSEQ), "UTF-16 without a byte-order mark"));
+        assert_int_equal(guestconf_disks("\0\0\0\0", 4, &disks), 0);
+        assert_int_equal(disks.n, 0);
 }
 
 /* Left out it would stay behind in a migration; a wrong guess fails, since there is no such volume. */
@@ -199,6 +218,7 @@ int main(void)
                 cmocka_unit_test(old_machines_are_found),
                 cmocka_unit_test(golden_files),
                 cmocka_unit_test(any_encoding),
+                cmocka_unit_test(utf16_without_mark_is_refused),
                 cmocka_unit_test(disk_line_in_another_encoding),
                 cmocka_unit_test(empty_text_has_no_disks),
                 cmocka_unit_test(too_many_are_refused),

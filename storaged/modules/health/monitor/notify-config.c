@@ -327,6 +327,8 @@ int notify_config_parse(const char *text, size_t len, NotifyConfig *ret)
 
         TRY(textfile_read(text, len, 0, &lines));
         TRY(section_file_parse(&lines, &file));
+        if (lines.nul_line > 0)
+                TRY(ignored_add(&c.ignored, lines.nul_line, TEXTFILE_NUL_MESSAGE, lines.nul_line));
         /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
         for (size_t i = 0; i < file.n_warnings; i++)
                 TRY(warn(&c, file.warnings[i].line,

@@ -80,8 +80,7 @@ static int open_text(const char *name, const char *bytes, size_t len, TextFile *
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), name, strerror(-r));
         if (ret->nul_line)
-                return error_set(err, -EINVAL, "%s: " MSG(LINE_HAS_NUL_BYTE, "line %u has a NUL byte: not a text file"),
-                                 name, ret->nul_line);
+                return error_set(err, -EINVAL, "%s: " TEXTFILE_NUL_MESSAGE, name, ret->nul_line);
         for (size_t i = 0; i < ret->n_lines; i++)
                 if (!is_readable(&ret->lines[i]))
                         return error_set(
