@@ -10,6 +10,7 @@
 #include <stdarg.h>
 
 #include "base/clock.h"
+#include "base/fs.h"
 #include "base/macro.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -62,6 +63,17 @@ void doctor_set_objects(Doctor *d, const char *guest, const char *volid)
         JSON_SET(row, J_STRING("guest", guest));
         if (volid && volid_split(volid, storage, &volname, NULL) >= 0)
                 JSON_SET(row, J_STRING("storage", storage), J_STRING("volume", volid));
+}
+
+void doctor_read_files(Doctor *d, const char *what, int (*run)(Core *c, void *data, struct storaged_error *err),
+                       void *data)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int r = job_in_io_thread(d->job, run, data, &err);
+
+        if (r < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, DOCTOR_FS_ADVICE,
+                           MSG(CANNOT_READ_THING, "can't read the %s: %s"), what, fs_strerror(r));
 }
 
 bool doctor_has_row(const Doctor *d, const char *code, const char *object)

@@ -59,6 +59,11 @@ JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take);
 /* Waits for the answers to all questions asked so far. */
 void doctor_take_answers(Doctor *d);
 
+#define DOCTOR_FS_ADVICE PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system")
+/* Calls `run` with job_in_io_thread(), where it may add rows. A failure becomes a row that names `what`. */
+void doctor_read_files(Doctor *d, const char *what, int (*run)(Core *c, void *data, struct storaged_error *err),
+                       void *data);
+
 /* doctor-since.c */
 bool doctor_is_problem(json_object *row);
 void doctor_annotate(Doctor *d);

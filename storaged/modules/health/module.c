@@ -44,7 +44,6 @@ static const ProblemCheck problem_checks[] = {
         { "certificate", problems_of_certificates, .order = 70 },
         { "workers", problems_of_workers, .order = 80 },
         { "storages", problems_of_storages, .order = 110 },
-        { "paths", problems_of_luns, .order = 140 },
         { "notifications", problems_of_targets, .order = 200 },
         { 0 },
 };

@@ -38,15 +38,6 @@ const RecordKind history_record_kind = {
         .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
 };
 
-const RecordKind lost_paths_record_kind = {
-        .place = RECORD_IN_RUN,
-        .path = "lost-paths.json",
-        ABOUT("0.2.0", "The lost paths, so that a restart of storaged does not end their alarms."),
-        FATE(KEPT, KEPT),
-        .flags = RECORD_DISPOSABLE,
-};
-
 const RecordKind *const health_record_kinds[] = {
-        &notifications_record_kind, &alarms_record_kind,     &local_alarms_record_kind,
-        &history_record_kind,       &lost_paths_record_kind, NULL,
+        &notifications_record_kind, &alarms_record_kind, &local_alarms_record_kind, &history_record_kind, NULL,
 };

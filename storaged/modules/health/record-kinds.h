@@ -7,7 +7,6 @@ extern const RecordKind notifications_record_kind;
 extern const RecordKind alarms_record_kind;
 extern const RecordKind local_alarms_record_kind;
 extern const RecordKind history_record_kind;
-extern const RecordKind lost_paths_record_kind;
 
 /* Lists all of these kinds, and ends with NULL. */
 extern const RecordKind *const health_record_kinds[];

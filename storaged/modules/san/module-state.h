@@ -6,6 +6,7 @@
 typedef struct SanModuleState {
         struct MultipathConfig *multipath; /* multipath-config.h; NULL in a passive core */
         struct Luns *luns;                 /* lun.h; NULL in a passive core */
+        struct LunWatch *watch;            /* lun-watch.h; NULL in a passive core */
         /* vg-stray.c: the plugins' last answers by storage, and this node's records by name; NULL in a passive core */
         json_object *stray, *published_stray;
         json_object *missed_repairs; /* the volumes that are following a pvmove (vg-missed.h) */

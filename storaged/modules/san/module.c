@@ -5,11 +5,14 @@
 #include "core/module.h"
 #include "host/worker.h"
 #include "modules/san/lun/array-space.h"
+#include "modules/san/lun/doctor-luns.h"
 #include "modules/san/lun/lun-dependents.h"
 #include "modules/san/lun/lun-job.h"
 #include "modules/san/lun/lun-outage.h"
 #include "modules/san/lun/lun-parked.h"
+#include "modules/san/lun/lun-problems.h"
 #include "modules/san/lun/lun-protect.h"
+#include "modules/san/lun/lun-watch.h"
 #include "modules/san/lun/lun.h"
 #include "modules/san/module-state.h"
 #include "modules/san/multipath/multipath-config.h"
@@ -51,6 +54,7 @@ static int open_module(Core *c)
         san_module_state(c)->published_stray = json_empty_object();
         san_module_state(c)->missed_repairs = json_empty_object();
         san_module_state(c)->interrupted_moves = json_empty_object();
+        san_module_state(c)->watch = lun_watch_new(c);
         TRY(luns_new(&san_module_state(c)->luns, c));
         return multipath_config_new(&san_module_state(c)->multipath, c);
 }
@@ -65,6 +69,7 @@ static void stop_module(Core *c)
 
 static void close_module(Core *c)
 {
+        lun_watch_free(TAKE(san_module_state(c)->watch));
         json_object_put(TAKE(san_module_state(c)->stray));
         json_object_put(TAKE(san_module_state(c)->published_stray));
         json_object_put(TAKE(san_module_state(c)->missed_repairs));
@@ -72,14 +77,13 @@ static void close_module(Core *c)
 }
 
 static const ProblemCheck problem_checks[] = {
-        { "stray devices", problems_of_stray_devices, .order = 115 },
-        { "pvmove", problems_of_pvmove, .order = 116 },
-        { "missed copies", problems_of_missed_copies, .order = 117 },
-        { "arrays", problems_of_array_space, .order = 145 },
-        { 0 },
+        { "stray devices", problems_of_stray_devices, .order = 115 }, { "pvmove", problems_of_pvmove, .order = 116 },
+        { "missed copies", problems_of_missed_copies, .order = 117 }, { "paths", problems_of_luns, .order = 140 },
+        { "arrays", problems_of_array_space, .order = 145 },          { 0 },
 };
 
 static const DoctorCheck doctor_checks[] = {
+        { "LUNs", check_luns, .order = 170 },
         { "shared volume groups", check_group_protection, .order = 210 },
         { 0 },
 };

@@ -138,9 +138,26 @@ const RecordKind lvm_devices_record_kind = {
         .flags = RECORD_OPAQUE,
 };
 
+const RecordKind lost_paths_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "lost-paths.json",
+        ABOUT("0.2.0", "The lost paths, so that a restart of storaged does not end their alarms."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
 const RecordKind *const san_record_kinds[] = {
-        &setup_record_kind,           &lun_removal_record_kind,     &stray_devices_record_kind,
-        &guest_lun_record_kind,       &read_only_lun_record_kind,   &stray_extents_record_kind,
-        &array_warnings_record_kind,  &activation_skip_record_kind, &multipath_applied_record_kind,
-        &multipath_wwids_record_kind, &lvm_devices_record_kind,     NULL,
+        &setup_record_kind,
+        &lun_removal_record_kind,
+        &stray_devices_record_kind,
+        &guest_lun_record_kind,
+        &read_only_lun_record_kind,
+        &stray_extents_record_kind,
+        &array_warnings_record_kind,
+        &activation_skip_record_kind,
+        &multipath_applied_record_kind,
+        &multipath_wwids_record_kind,
+        &lvm_devices_record_kind,
+        &lost_paths_record_kind,
+        NULL,
 };

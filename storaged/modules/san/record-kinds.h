@@ -12,6 +12,7 @@ extern const RecordKind activation_skip_record_kind;
 extern const RecordKind multipath_applied_record_kind;
 extern const RecordKind multipath_wwids_record_kind;
 extern const RecordKind lvm_devices_record_kind;
+extern const RecordKind lost_paths_record_kind;
 
 /* Lists all of these kinds, and ends with NULL. */
 extern const RecordKind *const san_record_kinds[];

@@ -265,7 +265,6 @@ const DoctorCheck health_doctor_checks[] = {
         { "workers", check_workers, .order = 140 },
         { "storages", check_storages, .order = 150 },
         { "plugins", check_plugins, .order = 160 },
-        { "LUNs", check_luns, .order = 170 },
         { "guests", check_guests, .order = 190 },
         { "notifications", check_targets, .order = 250 },
         { 0 },

@@ -18,26 +18,12 @@
 #include "cluster/membership.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
-#include "modules/san/multipath/multipath-config.h"
-#include "modules/san/record-kinds.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/vg-record.h"
 
 #define LOCK_LIFE_S 120
-#define FS_ADVICE PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system")
-
-static void read_files(Doctor *d, const char *what, int (*run)(Core *c, void *data, struct storaged_error *err),
-                       void *data)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = job_in_io_thread(d->job, run, data, &err);
-
-        if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, FS_ADVICE,
-                           MSG(CANNOT_READ_THING, "can't read the %s: %s"), what, fs_strerror(r));
-}
 
 /* --- the directory itself */
 
@@ -104,9 +90,10 @@ void check_cluster_directory(Doctor *d)
         else if (r < 0)
                 doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", dir,
                            r == -ETIMEDOUT
-                                   ? MSG(WAITS_WHILE_COROSYNC_FINDS_OUT, "it waits while Corosync finds out that a "
-                                                                         "node is lost; if this lasts, " FS_ADVICE)
-                                   : MSG(CHECK_FREE_SPACE_QUORUM, FS_ADVICE "; check its free space and quorum"),
+                                   ? MSG(WAITS_WHILE_COROSYNC_FINDS_OUT,
+                                         "it waits while Corosync finds out that a "
+                                         "node is lost; if this lasts, " DOCTOR_FS_ADVICE)
+                                   : MSG(CHECK_FREE_SPACE_QUORUM, DOCTOR_FS_ADVICE "; check its free space and quorum"),
                            PUBLIC_MSG(CLUSTER_DIRECTORY_UNWRITABLE,
                                       "the cluster directory (on %s) can't be written: %s", text, reason),
                            type, fs_strerror(r));
@@ -173,7 +160,7 @@ static void check_writers(Doctor *d)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        read_files(d, "changes of volume groups", list_writers, &names);
+        doctor_read_files(d, "changes of volume groups", list_writers, &names);
         VEC_EACH (name, &names) {
                 const char *at = strchr(*name, '@');
                 const Member *m = at ? membership_find(d->core->members, at + 1) : NULL;
@@ -209,7 +196,7 @@ void check_locks(Doctor *d)
         check_test_cluster(d);
         if (d->skips_shared)
                 return;
-        read_files(d, "locks", read_locks, d);
+        doctor_read_files(d, "locks", read_locks, d);
         if (membership_is_quorate(d->core->members))
                 check_writers(d);
 }
@@ -258,7 +245,7 @@ void check_leases(Doctor *d)
         for (size_t i = 0; i < n && r >= 0; i++)
                 r = strlist_adds(&found.members, members[i].name);
         if (r >= 0 && !d->skips_shared)
-                read_files(d, "leases", read_leases, &found);
+                doctor_read_files(d, "leases", read_leases, &found);
         strlist_deinit(&found.members);
 }
 
@@ -300,50 +287,5 @@ static int read_tickets(Core *c, void *data, struct storaged_error *err)
 void check_tickets(Doctor *d)
 {
         if (!d->skips_shared)
-                read_files(d, "migration tickets", read_tickets, d);
-}
-
-/* --- LUNs */
-
-static int read_removals(Core *c, void *d, struct storaged_error *err)
-{
-        AUTO(record_list_deinit) RecordList journals = { 0 };
-        int r = record_list(&c->paths, &lun_removal_record_kind, &journals, err);
-
-        for (size_t i = 0; r >= 0 && i < journals.n; i++) {
-                const char *wwid = journals.items[i].name, *step = json_get_string(journals.items[i].data, "step");
-                AUTO(freep) char *action = NULL;
-
-                if (!step && record_damaged(&c->paths, &lun_removal_record_kind, wwid, err) < 0)
-                        doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err->text);
-                else if (str_printf(&action,
-                                    str_eq(step, "unmap")
-                                            ? MSG(UNMAP_LUN_ARRAY_RUN_REMOVE_AGAIN,
-                                                  "unmap the LUN on the array, then run pvesm lun remove %s again")
-                                            : MSG(RUN_LUN_REMOVE_AGAIN_UNLESS_TASK,
-                                                  "run pvesm lun remove %s again, unless a task is doing it now"),
-                                    wwid) >= 0)
-                        doctor_row(d, "warning", "LUN_REMOVAL", wwid, action,
-                                   PUBLIC_MSG(LUN_REMOVAL_UNFINISHED,
-                                              "the removal of this LUN is unfinished; next step: %s", step),
-                                   step);
-        }
-        return r;
-}
-
-void check_luns(Doctor *d)
-{
-        const char *error = multipath_config_get_error(d->core);
-
-        if (error)
-                doctor_row(
-                        d, "error", "MULTIPATH_CFG", "multipath.cfg",
-                        PUBLIC_MSG(DO_CORRECT_MULTIPATH, "correct it; pvesm lun multipath shows whether it is applied"),
-                        PUBLIC_MSG(MULTIPATH_NOT_APPLIED, "the cluster's multipath.cfg is not applied on this node: %s",
-                                   reason),
-                        error);
-        else if (multipath_config_is_applied(d->core))
-                doctor_row(d, "ok", "MULTIPATH_CFG", NULL, NULL,
-                           MSG(CLUSTER_MULTIPATH_CFG_APPLIED, "the cluster's multipath.cfg is applied"));
-        read_files(d, "removals of LUNs", read_removals, d);
+                doctor_read_files(d, "migration tickets", read_tickets, d);
 }

@@ -12,7 +12,6 @@ void check_cluster_directory(Doctor *d);
 void check_locks(Doctor *d);
 void check_leases(Doctor *d);
 void check_tickets(Doctor *d);
-void check_luns(Doctor *d);
 
 /* Reports damaged records and work that is stuck (work-list.c). */
 void check_records(Doctor *d);

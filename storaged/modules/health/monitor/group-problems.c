@@ -15,9 +15,9 @@
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "modules/health/module-state.h"
-#include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-watch.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 

@@ -18,9 +18,9 @@
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
-#include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-watch.h"
 #include "wire/json-literal.h"
 
 static Monitor *get_monitor(const MetricsPage *p)

@@ -7,6 +7,7 @@
 #include "core/storage/storage.h"
 #include "modules/ha-state/store.h"
 #include "modules/health/module-state.h"
+#include "modules/health/monitor/lun-events.h"
 #include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/problems.h"
 
@@ -20,7 +21,6 @@ static Monitor *monitor_new(void)
         struct {
                 Monitor monitor;
                 StorageWatch storages;
-                LunWatch luns;
                 DeadHolders holders;
                 Events events;
                 Relay relay;
@@ -33,7 +33,6 @@ static Monitor *monitor_new(void)
         if (!all)
                 return NULL;
         all->monitor = (Monitor) { .storages = &all->storages,
-                                   .luns = &all->luns,
                                    .holders = &all->holders,
                                    .events = &all->events,
                                    .relay = &all->relay,
@@ -51,6 +50,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, d
         if (!m)
                 return -ENOMEM;
         m->core = c;
+        m->luns = lun_watch_get(c);
         m->start_usec = now_usec();
         m->checks = checks;
         m->describe_guests = describe_guests;
@@ -61,7 +61,6 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, d
         TRY(history_init(m));
         TRY(alarms_init(m));
         events_init(m, rounds_request);
-        lun_watch_init(m);
         storage_watch_sync(m);
         relay_resume(m);
         dead_holders_request(m);
@@ -81,7 +80,7 @@ void monitor_close(Core *c)
         relay_deinit(m->relay);
         events_deinit(m);
         dead_holders_deinit(m->holders);
-        lun_watch_deinit(m->luns);
+        json_object_put(m->lun_fingerprints);
         storage_watch_deinit(m->storages);
         notify_config_deinit(&m->config);
         free(m);
@@ -140,6 +139,15 @@ static void on_volume(Monitor *m, const BackgroundEvent *e)
                 rounds_request_inspection(m, e->storage);
 }
 
+/* `luns` is NULL if the kernel has only reported that something has changed. */
+static void on_luns(Monitor *m, json_object *luns)
+{
+        if (!luns)
+                return;
+        lun_events_update(m, luns);
+        storage_watch_take_luns(m);
+}
+
 static void on_event(Core *c, const BackgroundEvent *e)
 {
         Monitor *m = health_module_state(c)->monitor;
@@ -163,7 +171,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 on_volume(m, e);
                 break;
         case WAKE_ON_LUNS:
-                lun_watch_update(m, e->inventory);
+                on_luns(m, json_get(e->inventory, "luns"));
                 break;
         default:
                 break;

@@ -7,11 +7,11 @@
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/history.h"
 #include "modules/health/monitor/holders.h"
-#include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/relay.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-watch.h"
 
 /* Starts monitoring. The program storaged-notify must be in the same directory as `worker_path`. */
 int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, describe_guests_fn describe_guests);

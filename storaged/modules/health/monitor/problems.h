@@ -13,10 +13,6 @@ void problems_of_cluster_directory(Problems *list);
 void problems_of_certificates(Problems *list);
 /* Reports worker processes that hang, and limits on workers that have been reached. */
 void problems_of_workers(Problems *list);
-/* Reports the problems of this node's LUNs (lun-problems.c). */
-void problems_of_luns(Problems *list);
-/* Reports the problems of the storage's LUNs. Returns what is wrong with a LUN that can't be used, or NULL. */
-const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
 
 /* Reports the problems of all storages (storage-problems.c). */
 void problems_of_storages(Problems *list);

@@ -17,10 +17,11 @@ typedef struct Monitor {
         bool is_config_known;
         const ProblemCheck *checks;
         describe_guests_fn describe_guests;
+        json_object *lun_fingerprints; /* by WWID, for lun-events.h; or NULL */
 
         /* The parts of monitoring; none is NULL. */
         struct StorageWatch *storages; /* the last known state of each storage (storage-watch.h) */
-        struct LunWatch *luns;         /* the last known state of each LUN (lun-watch.h) */
+        struct LunWatch *luns;         /* the last known state of each LUN, borrowed from the module `san` */
         struct DeadHolders *holders;   /* the leases of offline nodes (holders.h) */
         struct Events *events;         /* the event log and its listeners (events.h) */
         struct Relay *relay;           /* the exchange of events with other nodes (relay.h) */

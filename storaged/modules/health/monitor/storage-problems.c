@@ -11,6 +11,7 @@
 #include "modules/health/monitor/reason.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-problems.h"
 #include "wire/command-name.h"
 #include "wire/json-rows.h"
 
@@ -274,7 +275,7 @@ void problems_of_storage(Problems *list, const StorageConfig *s)
                         problem_elsewhere(list, alarms[i], s->id);
                 return;
         }
-        cause = problems_of_luns_below(list, s);
+        cause = problems_of_luns_below(list, s, w ? w->luns : NULL);
         if (s->broken || storage_get_status(list->core, s)->state != STORAGE_ACTIVE) {
                 check_failure(list, s, cause);
         } else if (w) {

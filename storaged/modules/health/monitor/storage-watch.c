@@ -11,10 +11,10 @@
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/fingerprint.h"
 #include "modules/health/monitor/history.h"
-#include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/san/lun/lun-storages.h"
+#include "modules/san/lun/lun-watch.h"
 #include "modules/san/lun/lun.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -313,7 +313,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (state == w->state && !has_usage_changed(w, now))
                 return;
         if (state != w->state && (storage_get_volume_group(s) || offers_luns(m->core, s)))
-                lun_watch_request(m);
+                lun_watch_request(m->luns);
         w->state = state;
         w->published_used = now->used_bytes;
         w->published_total = now->total_bytes;

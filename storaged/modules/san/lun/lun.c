@@ -24,6 +24,7 @@
 #include "modules/san/lun/lun-journal.h"
 #include "modules/san/lun/lun-storages.h"
 #include "modules/san/lun/lun-summary.h"
+#include "modules/san/lun/lun-watch.h"
 #include "modules/san/module-state.h"
 #include "wire/json.h"
 
@@ -120,6 +121,8 @@ static void luns_answer_waiters(Luns *l, const struct storaged_error *err)
 
 static void luns_report(const Luns *l, json_object *inventory)
 {
+        if (lun_watch_get(l->core))
+                lun_watch_update(lun_watch_get(l->core), inventory);
         background_tasks_notify(l->core, &(BackgroundEvent) { WAKE_ON_LUNS, .inventory = inventory });
 }
 

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The problems of this node's LUNs, and what they mean for the storages on them. */
+#include "modules/san/lun/lun-problems.h"
+
 #include <inttypes.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "base/message.h"
 #include "core/storage/storage.h"
-#include "modules/health/module-state.h"
-#include "modules/health/monitor/lun-watch.h"
-#include "modules/health/monitor/problems.h"
-#include "modules/health/monitor/state.h"
-#include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-watch.h"
 #include "wire/command-name.h"
 #include "wire/json-rows.h"
 
@@ -110,8 +107,8 @@ static void check_paths(Problems *list, const LunWatch *watch)
 
 void problems_of_luns(Problems *list)
 {
-        const Monitor *m = health_module_state(list->core)->monitor;
-        json_object *inventory = m ? m->luns->inventory : NULL, *luns = json_get(inventory, "luns");
+        const LunWatch *watch = lun_watch_get(list->core);
+        json_object *inventory = watch ? watch->inventory : NULL, *luns = json_get(inventory, "luns");
         const char *error = json_get_string(json_get(inventory, "multipathd"), "error");
         Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR,
                       .remedy = PUBLIC_MSG(DO_START_MULTIPATHD, "install multipath-tools and start multipathd"),
@@ -130,7 +127,7 @@ void problems_of_luns(Problems *list)
                 problem_undecided(list, p.alarm.name, NULL);
                 return;
         }
-        check_paths(list, m->luns);
+        check_paths(list, watch);
         for (size_t i = 0; i < json_count_rows(luns); i++)
                 has_map |= json_get(json_get_row(luns, i), "dm") != NULL;
         if (!has_map || !error)
@@ -159,16 +156,15 @@ static const char *find_failure(json_object *lun, bool is_active)
         return NULL;
 }
 
-const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
+const char *problems_of_luns_below(Problems *list, const StorageConfig *s, json_object *luns)
 {
-        const Monitor *m = health_module_state(list->core)->monitor;
-        const WatchedStorage *storage = m ? storage_watch_find(m, s->id) : NULL;
+        const LunWatch *watch = lun_watch_get(list->core);
         bool is_active = storage_get_status(list->core, s)->state == STORAGE_ACTIVE;
         const char *cause = NULL;
         unsigned n_named[2] = { 0 }; /* the number of LUNs named so far, for each severity */
         json_object *lun;
 
-        for (size_t i = 0; storage && (lun = json_get_row(storage->luns, i)); i++) {
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++) {
                 const char *wwid = json_get_string(lun, "wwid"), *failure = find_failure(lun, is_active);
                 uint64_t n_active = json_get_uint(lun, "n_active", 0), n_paths = json_get_uint(lun, "n_paths", 0);
                 Problem p = { NULL,
@@ -176,7 +172,7 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
                               s->id,
                               wwid,
                               .remedy = advise(list, wwid),
-                              .since = lost_since(strmap_get(&m->luns->by_wwid, wwid)) };
+                              .since = lost_since(strmap_get(&watch->by_wwid, wwid)) };
 
                 if (failure) {
                         p.code = "STORAGE_LUN_BROKEN";

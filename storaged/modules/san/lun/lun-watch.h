@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What monitoring remembers about each LUN of this node. */
+/* What this node remembers about each of its LUNs, for their problems and metrics. */
 #include "base/strmap.h"
 #include "core/job/job.h"
-
-typedef struct Monitor Monitor;
 
 typedef struct WatchedLun {
         LIST_ENTRY(WatchedLun) entry;
         StrMapEntry by_wwid;
-        uint64_t state; /* a fingerprint of the LUN's last state */
         bool is_listed;
         uint64_t n_paths, n_active;
         /*
@@ -21,6 +18,7 @@ typedef struct WatchedLun {
 } WatchedLun;
 
 typedef struct LunWatch {
+        Core *core;
         LIST_HEAD(, WatchedLun) items;
         StrMap by_wwid;
         sd_event_source *timer;
@@ -28,16 +26,17 @@ typedef struct LunWatch {
         json_object *losses;    /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
 
-/* Reads the lost paths that the last daemon has saved. */
-void lun_watch_init(Monitor *m);
-/* Forgets all LUNs. */
-void lun_watch_deinit(LunWatch *w);
+/* Begins with the lost paths that the last daemon has saved. */
+LunWatch *lun_watch_new(Core *c);
+void lun_watch_free(LunWatch *table);
+/* Returns this node's watch, or NULL in a passive core. */
+LunWatch *lun_watch_get(const Core *c);
 /*
  * Updates the watched LUNs from a new inventory. `inventory` is NULL if the kernel has only reported that something has
  * changed.
  */
-void lun_watch_update(Monitor *m, json_object *inventory);
+void lun_watch_update(LunWatch *table, json_object *inventory);
 /* Schedules a new inventory of the LUNs, unless the last one is still current. */
-void lun_watch_request(Monitor *m);
+void lun_watch_request(LunWatch *table);
 /* Waits until the inventory of LUNs is current. */
 void job_lun_watch_read(Job *j);

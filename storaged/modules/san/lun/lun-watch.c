@@ -3,18 +3,16 @@
  * Tracks the state of this node's LUNs. After each kernel event, the LUNs are listed again and compared with the
  * previous list.
  */
-#include "modules/health/monitor/lun-watch.h"
+#include "modules/san/lun/lun-watch.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/timer.h"
 #include "core/job/record.h"
-#include "modules/health/monitor/events.h"
-#include "modules/health/monitor/fingerprint.h"
-#include "modules/health/monitor/state.h"
-#include "modules/health/monitor/storage-watch.h"
-#include "modules/health/record-kinds.h"
 #include "modules/san/lun/lun.h"
+#include "modules/san/module-state.h"
+#include "modules/san/record-kinds.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -51,35 +49,46 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
  * Loads the lost paths that the previous daemon has saved. The record is below /run and so from this boot, which keeps
  * its monotonic times valid.
  */
-void lun_watch_init(Monitor *m)
+LunWatch *lun_watch_new(Core *c)
 {
-        (void) record_load(&m->core->paths, &lost_paths_record_kind, NULL, &m->luns->losses, NULL);
+        LunWatch *table = xcalloc(1, sizeof(*table));
+
+        table->core = c;
+        (void) record_load(&c->paths, &lost_paths_record_kind, NULL, &table->losses, NULL);
+        return table;
+}
+
+LunWatch *lun_watch_get(const Core *c)
+{
+        return san_module_state(c)->watch;
 }
 
 /*
  * Saves the lost paths across a restart of storaged. The restarted daemon can't see paths that the kernel has deleted,
  * and would otherwise end their alarm.
  */
-static int save_losses(Monitor *m, struct storaged_error *err)
+static int save_losses(LunWatch *table, struct storaged_error *err)
 {
         AUTO_JSON *losses = json_empty_object();
         const WatchedLun *w;
 
-        LIST_FOREACH (w, &m->luns->items, entry) {
+        LIST_FOREACH (w, &table->items, entry) {
                 if (w->lost_usec)
                         JSON_SET(losses, J_VALUE(w->wwid, JSON_OBJECT(J_UINT("paths", w->n_expected),
                                                                       J_UINT("since", w->lost_usec),
                                                                       J_UINT("timeout", w->timeout_s))));
         }
-        if (m->luns->losses ? json_object_equal(losses, m->luns->losses) : json_object_object_length(losses) == 0)
+        if (table->losses ? json_object_equal(losses, table->losses) : json_object_object_length(losses) == 0)
                 return 0;
-        json_object_put(m->luns->losses);
-        m->luns->losses = TAKE(losses);
-        return record_store(&m->core->paths, &lost_paths_record_kind, NULL, m->luns->losses, NULL, err);
+        json_object_put(table->losses);
+        table->losses = TAKE(losses);
+        return record_store(&table->core->paths, &lost_paths_record_kind, NULL, table->losses, NULL, err);
 }
 
-void lun_watch_deinit(LunWatch *table)
+void lun_watch_free(LunWatch *table)
 {
+        if (!table)
+                return;
         for (WatchedLun *w = LIST_FIRST(&table->items), *next; w; w = next) {
                 next = LIST_NEXT(w, entry);
                 watched_remove(table, w);
@@ -87,23 +96,8 @@ void lun_watch_deinit(LunWatch *table)
         json_object_put(TAKE(table->losses));
         json_object_put(TAKE(table->inventory));
         strmap_deinit(&table->by_wwid);
-        table->timer = sd_event_source_disable_unref(table->timer);
-}
-
-/* Publishes an event about the LUN. `lun` is NULL if the LUN is gone. */
-static void publish(Monitor *m, const char *wwid, json_object *lun)
-{
-        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-
-        jsonw_object_begin(&b);
-        jsonw_add_string(&b, "wwid", wwid);
-        jsonw_add_string(&b, "state", lun ? json_get_string(lun, "state") : "missing");
-        jsonw_add_string(&b, "reason", json_get_string(lun, "reason"));
-        jsonw_add_uint(&b, "n_paths", json_get_uint(lun, "n_paths", 0));
-        jsonw_add_uint(&b, "n_active", json_get_uint(lun, "n_active", 0));
-        jsonw_add_uint(&b, "size", json_get_uint(lun, "size", 0));
-        jsonw_object_end(&b);
-        events_publish(m, EVENT_LUN, &b);
+        (void) sd_event_source_disable_unref(table->timer);
+        free(table);
 }
 
 /*
@@ -122,45 +116,41 @@ static void count_paths(WatchedLun *w, json_object *lun)
                 w->lost_usec = now_usec();
 }
 
-static void take_lun(Monitor *m, json_object *lun)
+static void take_lun(LunWatch *table, json_object *lun)
 {
-        static const char *const keys[] = { "state", "reason", "name", "content", "vg" };
-        WatchedLun *w = watched_get(m->luns, json_get_string(lun, "wwid"));
-        uint64_t state = FINGERPRINT_INIT + json_get_uint(lun, "size", 0);
+        WatchedLun *w = watched_get(table, json_get_string(lun, "wwid"));
         json_object *paths = json_get(lun, "paths");
 
         if (!w)
                 return;
         w->is_listed = true;
         count_paths(w, lun);
-        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-                state = fingerprint_add(state, json_get_string(lun, keys[i]));
         for (size_t i = 0; paths && i < json_object_array_length(paths); i++) {
                 json_object *path = json_object_array_get_idx(paths, i);
 
-                state = fingerprint_add(state,
-                                        json_get_bool(path, "usable", false) ? json_get_string(path, "dev") : "");
                 if (json_get_uint(path, "timeout", 0) > w->timeout_s)
                         w->timeout_s = json_get_uint(path, "timeout", 0);
         }
-        if (state != w->state)
-                publish(m, w->wwid, lun);
-        w->state = state;
+}
+
+static void ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply, (void) err;
 }
 
 static int on_settled(sd_event_source *source, uint64_t usec, void *userdata)
 {
-        const Monitor *m = userdata;
+        const LunWatch *table = userdata;
 
         (void) source, (void) usec;
-        luns_query(m->core, 0, monitor_ignore_reply, NULL);
+        luns_query(table->core, 0, ignore_reply, NULL);
         return 0;
 }
 
-void lun_watch_request(Monitor *m)
+void lun_watch_request(LunWatch *table)
 {
-        if (!m->core->is_stopping)
-                timer_arm(m->core->event, &m->luns->timer, 0, on_settled, m);
+        if (!table->core->is_stopping)
+                timer_arm(table->core->event, &table->timer, 0, on_settled, table);
 }
 
 void job_lun_watch_read(Job *j)
@@ -174,30 +164,28 @@ void job_lun_watch_read(Job *j)
         (void) job_call_wait(call, NULL, NULL, NULL, &err);
 }
 
-void lun_watch_update(Monitor *m, json_object *inventory)
+void lun_watch_update(LunWatch *table, json_object *inventory)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         json_object *luns = json_get(inventory, "luns");
 
         if (!luns) {
-                if (!m->core->is_stopping)
-                        timer_arm(m->core->event, &m->luns->timer, SETTLE_USEC, on_settled, m);
+                if (!table->core->is_stopping)
+                        timer_arm(table->core->event, &table->timer, SETTLE_USEC, on_settled, table);
                 return;
         }
         for (size_t i = 0; i < json_object_array_length(luns); i++)
-                take_lun(m, json_object_array_get_idx(luns, i));
-        for (WatchedLun *w = LIST_FIRST(&m->luns->items), *next; w; w = next) {
+                take_lun(table, json_object_array_get_idx(luns, i));
+        for (WatchedLun *w = LIST_FIRST(&table->items), *next; w; w = next) {
                 next = LIST_NEXT(w, entry);
                 if (w->is_listed) {
                         w->is_listed = false;
                         continue;
                 }
-                publish(m, w->wwid, NULL);
-                watched_remove(m->luns, w);
+                watched_remove(table, w);
         }
-        json_object_put(m->luns->inventory);
-        m->luns->inventory = json_object_get(inventory);
-        storage_watch_take_luns(m);
-        if (save_losses(m, &err) < 0)
+        json_object_put(table->inventory);
+        table->inventory = json_object_get(inventory);
+        if (save_losses(table, &err) < 0)
                 log_warning("can't save the lost paths, so a restart forgets them: %s", err.text);
 }
