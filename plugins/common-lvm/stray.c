@@ -24,18 +24,18 @@ DEFINE_CLEANUP(DIR *, closedir)
 
 /* --- this node's devices */
 
-typedef struct Survey {
+typedef struct GroupScan {
         const Lvm *lvm;
         const ExtentMap *map;
         json_object *rows; /* the outdated devices, as in stray-record.h */
         bool has_doubts;   /* a device may become stray without a change of the metadata */
-} Survey;
+} GroupScan;
 
-typedef struct DeviceSurvey {
-        Survey *survey;
+typedef struct DeviceScan {
+        GroupScan *scan;
         const char *name, *uuid;
         json_object *row;
-} DeviceSurvey;
+} DeviceScan;
 
 static const char *find_pv_uuid(const Vg *vg, dev_t device)
 {
@@ -51,34 +51,34 @@ static const char *find_pv_uuid(const Vg *vg, dev_t device)
  */
 static int judge_target(void *userdata, const DmLinear *target)
 {
-        const DeviceSurvey *d = userdata;
-        const ExtentRange range = { target->start, target->length, find_pv_uuid(&d->survey->lvm->state, target->device),
+        const DeviceScan *d = userdata;
+        const ExtentRange range = { target->start, target->length, find_pv_uuid(&d->scan->lvm->state, target->device),
                                     target->offset };
         enum extent_verdict verdict;
 
-        d->survey->has_doubts |= !range.pv_uuid;
+        d->scan->has_doubts |= !range.pv_uuid;
         if (!range.pv_uuid)
                 return 0;
-        verdict = extent_map_judge(d->survey->map, d->uuid, &range);
+        verdict = extent_map_judge(d->scan->map, d->uuid, &range);
         /* The unused end of a snapshot may be cut off while another node reads the snapshot. */
         if (verdict == EXTENTS_BEYOND && str_skip(d->name, "snap_"))
                 return 0;
         if (verdict == EXTENTS_OWN || verdict == EXTENTS_UNKNOWN)
                 return 0;
         stray_record_add_range(d->row, &range);
-        if (verdict == EXTENTS_MOVING || extent_map_is_from_pvmove(d->survey->map))
+        if (verdict == EXTENTS_MOVING || extent_map_is_from_pvmove(d->scan->map))
                 JSON_SET(d->row, J_BOOL01("pvmove", true));
         if (verdict != EXTENTS_NO_VOLUME)
-                JSON_SET(d->row, J_UINT("seqno", extent_map_get_seqno(d->survey->map)));
+                JSON_SET(d->row, J_UINT("seqno", extent_map_get_seqno(d->scan->map)));
         return 0;
 }
 
 /* LVM commits while a device is suspended, so only a device that is not suspended has to match the metadata. */
-static int survey_device(void *userdata, const char *name, const DmDevice *d)
+static int scan_device(void *userdata, const char *name, const DmDevice *d)
 {
-        Survey *s = userdata;
+        GroupScan *s = userdata;
         AUTO_JSON *row = json_empty_object();
-        DeviceSurvey device = { s, name, .row = row };
+        DeviceScan device = { s, name, .row = row };
         bool is_outdated;
         int r;
 
@@ -150,19 +150,19 @@ int stray_read_map(const Lvm *l, ExtentMap **ret, struct storaged_error *err)
 }
 
 /* Returns -EAGAIN if the metadata has changed meanwhile. */
-static int survey_once(Lvm *l, json_object **ret, struct storaged_error *err)
+static int scan_once(Lvm *l, json_object **ret, struct storaged_error *err)
 {
         AUTO(extent_map_freep) ExtentMap *map = NULL;
         AUTO_JSON *rows = json_array();
         MdaState before = { 0 };
         const VgPv *pv = find_metadata(&l->state, &before);
-        Survey s = { l, .rows = rows };
+        GroupScan s = { l, .rows = rows };
 
         if (pv && mda_state_equal(&before, &l->surveyed))
                 return 0;
         TRY(read_map(l, pv, &before, &map, err));
         s.map = map;
-        TRY(dm_each(l->vg, l->state.uuid, survey_device, &s, err));
+        TRY(dm_each(l->vg, l->state.uuid, scan_device, &s, err));
         if (json_count_rows(rows) > 0 && has_changed(pv, &before))
                 return -EAGAIN;
         if (!s.has_doubts)
@@ -178,7 +178,7 @@ static int list_outdated(Lvm *l, json_object **ret, struct storaged_error *err)
 
         dm_be_silent();
         for (int i = 0; r == -EAGAIN && i < TRIES; i++)
-                r = survey_once(l, ret, err);
+                r = scan_once(l, ret, err);
         if (r == -EAGAIN)
                 return error_set(err, r, "%s: cannot %s: %s", l->storage,
                                  ACTION_MSG(TO_READ_VG, "read its volume group"), strerror(-r));

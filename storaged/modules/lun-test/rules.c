@@ -18,9 +18,9 @@ static const char *plural(size_t n)
         return n == 1 ? "" : "s";
 }
 
-static Mishap make_mishap(const Observation *o, const PathObservation *path)
+static NodeError make_node_error(const Observation *o, const PathObservation *path)
 {
-        return (Mishap) { o->node, path->error ?: path->dev };
+        return (NodeError) { o->node, path->error ?: path->dev };
 }
 
 /* --- what the paths say about the LUN */
@@ -130,8 +130,8 @@ static bool is_finding(enum check_id id, enum path_status status)
         return status == PATH_CONFLICT && id != CHECK_SAME_BLOCKS;
 }
 
-Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
-                          int64_t mark)
+NodeError rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
+                             int64_t mark)
 {
         const size_t n_tested = observations_count_paths(writes, PATH_OK);
         const size_t n_down = observations_count_paths(writes, PATH_DOWN);
@@ -139,7 +139,7 @@ Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *
 
         EACH_PATH(writer, written, writes)
         if (written->status != PATH_OK && written->status != PATH_DOWN && !is_finding(id, written->status))
-                return make_mishap(writer, written);
+                return make_node_error(writer, written);
         VEC_EACH (writer, writes)
                 n_nodes += writer->paths.n > 0;
         EACH_PATH(writer, written, writes)
@@ -158,24 +158,24 @@ Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *
                                     read->dev, reader->node, writer->node, written->dev);
         }
         if (n_tested == 0 || observations_count_paths(reads, PATH_OK) == 0)
-                return (Mishap) { 0 };
+                return (NodeError) { 0 };
         if (n_down > 0)
                 checks_note(checks, id, CHECK_PASSED, "%zu path%s of %zu node%s; not tested: %zu on standby or down",
                             n_tested, plural(n_tested), n_nodes, plural(n_nodes), n_down);
         else
                 checks_note(checks, id, CHECK_PASSED, "%zu path%s of %zu node%s", n_tested, plural(n_tested), n_nodes,
                             plural(n_nodes));
-        return (Mishap) { 0 };
+        return (NodeError) { 0 };
 }
 
 /* --- writes that must not land */
 
 /* An accepted command fails the check even if the data is unchanged: the array may apply it later, or to more blocks.
  */
-Mishap rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally)
+NodeError rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally)
 {
         const Observation *victim = intrusion->attempt, *witness = intrusion->read;
-        Mishap mishap = { 0 };
+        NodeError failure = { 0 };
 
         VEC_EACH (sent, &victim->paths) {
                 bool was_read = false;
@@ -198,9 +198,9 @@ Mishap rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *
                 else if (sent->status == PATH_UNSUPPORTED && id == CHECK_FENCE_DISCARD)
                         tally->unsupported = tally->unsupported ?: intrusion->command;
                 else
-                        mishap = make_mishap(victim, sent);
+                        failure = make_node_error(victim, sent);
         }
-        return checks_get(checks, id) == CHECK_FAILED ? (Mishap) { 0 } : mishap;
+        return checks_get(checks, id) == CHECK_FAILED ? (NodeError) { 0 } : failure;
 }
 
 void rules_conclude_fences(Checks *checks, const FenceTally *tally)
@@ -238,7 +238,7 @@ static int64_t get_newest_mark(const Observation *read, size_t block)
  * A stream has one write in flight. If only that write lands after the fence, the array has failed to abort it. Any
  * further write was sent after the fence.
  */
-Mishap rules_judge_fence(Checks *checks, const FenceRound *round)
+NodeError rules_judge_fence(Checks *checks, const FenceRound *round)
 {
         const char *victim = round->streams->items[round->victim].node;
         const int64_t confirmed = get_newest_mark(round->fence, round->victim);
@@ -247,9 +247,9 @@ Mishap rules_judge_fence(Checks *checks, const FenceRound *round)
         /* The fence may abort a write of its victim with any error. */
         VEC_EACH (stream, round->streams)
                 if (stream != &round->streams->items[round->victim] && stream->error)
-                        return (Mishap) { stream->node, stream->error };
+                        return (NodeError) { stream->node, stream->error };
         if (rules_judge_refusal(checks, CHECK_FENCE, round->fence))
-                return (Mishap) { 0 };
+                return (NodeError) { 0 };
         /* A block that a write was just changing is read without a valid mark. */
         if (confirmed > 0 && last > confirmed && last - 1 > confirmed)
                 checks_note(checks, CHECK_FENCE, CHECK_FAILED, "%s went on writing after the fence was confirmed",
@@ -267,7 +267,7 @@ Mishap rules_judge_fence(Checks *checks, const FenceRound *round)
                         checks_note(checks, CHECK_OTHERS_WRITE, CHECK_FAILED,
                                     "%" PRIu64 " write%s of %s failed while %s was fenced", stream->n_refused,
                                     plural(stream->n_refused), stream->node, victim);
-        return (Mishap) { 0 };
+        return (NodeError) { 0 };
 }
 
 void rules_judge_trial(Checks *checks, const Observations *trials, size_t victim)
@@ -356,18 +356,18 @@ static bool judge_neighbours(Checks *checks, enum check_id id, const Hole *hole)
         return has_zeroes;
 }
 
-Mishap rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
+NodeError rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
 {
         const PathObservation *sent = hole->command->paths.n > 0 ? hole->command->paths.items : NULL;
         const bool has_zeroes = judge_neighbours(checks, id, hole);
         const char *content = has_zeroes ? "reads as zeroes" : "does not read as zeroes";
 
         if (checks_get(checks, id) == CHECK_FAILED)
-                return (Mishap) { 0 };
+                return (NodeError) { 0 };
         if (sent && sent->status != PATH_OK && sent->status != PATH_UNSUPPORTED)
-                return make_mishap(hole->command, sent);
+                return make_node_error(hole->command, sent);
         if (hole->stream && hole->stream->error)
-                return (Mishap) { hole->stream->node, hole->stream->error };
+                return (NodeError) { hole->stream->node, hole->stream->error };
 
         if (!sent || sent->status == PATH_UNSUPPORTED)
                 checks_note(checks, id, CHECK_NOT_TESTED, "the LUN does not support this command");
@@ -380,5 +380,5 @@ Mishap rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole)
                             hole->stream->node, hole->stream->milliseconds);
         else
                 checks_note(checks, id, CHECK_PASSED, "the range %s", content);
-        return (Mishap) { 0 };
+        return (NodeError) { 0 };
 }

@@ -7,7 +7,7 @@
  * reads the old stamp.
  *
  * Only evidence against the array fails a check: a conflict on a registered path, a command that it rejects as illegal,
- * or wrong data. A rule returns any other error as a Mishap, and the test then ends without a result.
+ * or wrong data. A rule returns any other error as a NodeError, and the test then ends without a result.
  */
 #include "modules/lun-test/checks.h"
 #include "modules/lun-test/observation.h"
@@ -15,9 +15,9 @@
 #define RULES_STALL_MAX_MS 120000u /* guests wait this long for a LUN without paths */
 
 /* An error that says nothing about the array. It borrows from an observation, and is all NULL if there is none. */
-typedef struct Mishap {
+typedef struct NodeError {
         const char *node, *error;
-} Mishap;
+} NodeError;
 
 /* --- `facts` are all nodes' answers to the action of that name */
 
@@ -32,8 +32,8 @@ void rules_judge_release(Checks *checks, const Observations *facts);
 bool rules_judge_refusal(Checks *checks, enum check_id id, const Observation *step);
 
 /* Each path in `writes` has stamped its own block with `mark`, and `reads` has all those blocks. */
-Mishap rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
-                          int64_t mark);
+NodeError rules_judge_writes(Checks *checks, enum check_id id, const Observations *writes, const Observations *reads,
+                             int64_t mark);
 
 /* A fenced node has sent `command` on each path, to blocks with `old_mark`. Then another node has read them. */
 typedef struct Intrusion {
@@ -49,7 +49,7 @@ typedef struct IntrusionTally {
 } IntrusionTally;
 
 /* Fails the check if the array has let the command through, and otherwise adds to the tally. */
-Mishap rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally);
+NodeError rules_judge_intrusion(Checks *checks, enum check_id id, const Intrusion *intrusion, IntrusionTally *tally);
 
 typedef struct FenceTally {
         unsigned n_victims;
@@ -69,7 +69,7 @@ typedef struct FenceRound {
 } FenceRound;
 
 /* Judges CHECK_FENCE, CHECK_OTHERS_WRITE and CHECK_ABORT. */
-Mishap rules_judge_fence(Checks *checks, const FenceRound *round);
+NodeError rules_judge_fence(Checks *checks, const FenceRound *round);
 /* Judges the trial writes of all nodes, while real writes fail on `victim` and succeed on the others. */
 void rules_judge_trial(Checks *checks, const Observations *trials, size_t victim);
 
@@ -88,4 +88,4 @@ typedef struct Hole {
 } Hole;
 
 /* `id` is CHECK_DISCARD or CHECK_ZERO. */
-Mishap rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole);
+NodeError rules_judge_hole(Checks *checks, enum check_id id, const Hole *hole);

@@ -79,11 +79,11 @@ static int run_fencing_step(Job *j, LunTest *t, size_t node, const Order *order,
 }
 
 /* Ends the test if a rule has met an error that says nothing about the array, such as a full pool. */
-static int check_no_mishap(Mishap mishap, struct storaged_error *err)
+static int check_no_error(NodeError failure, struct storaged_error *err)
 {
-        if (!mishap.error)
+        if (!failure.error)
                 return 0;
-        return error_set(err, -EIO, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), mishap.node, mishap.error);
+        return error_set(err, -EIO, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), failure.node, failure.error);
 }
 
 /* Has all nodes but `except` write on each path, and all nodes read that on each path. */
@@ -96,31 +96,31 @@ static int check_writes(Job *j, LunTest *t, size_t except, enum check_id id, str
 
         TRY(job_order_all(j, t, except, &write, &writes, err));
         TRY(job_order_all(j, t, NO_NODE, &read, &reads, err));
-        return check_no_mishap(rules_judge_writes(&t->checks, id, &writes, &reads, mark), err);
+        return check_no_error(rules_judge_writes(&t->checks, id, &writes, &reads, mark), err);
 }
 
 /* One node runs an order, while the other nodes among the first `n_nodes` write continuously. */
-typedef struct Turmoil {
+typedef struct OrderUnderLoad {
         const LunTest *test;
         size_t actor, n_nodes;
         Order order;
         Observations answers; /* the actor's entry is its answer to the order */
-} Turmoil;
+} OrderUnderLoad;
 
-static void turmoil_deinit(Turmoil *u)
+static void order_under_load_deinit(OrderUnderLoad *u)
 {
         observations_deinit(&u->answers);
 }
 
 static int play_part(Job *j, size_t node, void *data, struct storaged_error *err)
 {
-        Turmoil *u = data;
+        OrderUnderLoad *u = data;
         const Order stream = { "stream", LUN_TEST_STREAM_BLOCKS, .blocks_per_node = 1, .mark = u->order.mark };
 
         return job_order(j, u->test, node, node == u->actor ? &u->order : &stream, &u->answers.items[node], err);
 }
 
-static int run_amid_streams(Job *j, Turmoil *u, struct storaged_error *err)
+static int run_under_load(Job *j, OrderUnderLoad *u, struct storaged_error *err)
 {
         order_prepare_answers(u->test, &u->answers);
         return job_each(j, u->n_nodes, u->n_nodes, play_part, u, err);
@@ -205,7 +205,7 @@ static int try_intrusions(Job *j, LunTest *t, FenceTally *tally, struct storaged
                 TRY(job_order(j, t, get_fencer(t), &fill, NULL, err));
                 TRY(job_order(j, t, t->victim, &intrude, &attempt, err));
                 TRY(job_order(j, t, get_fencer(t), &(Order) { "read", fill.block, fill.count }, &read, err));
-                TRY(check_no_mishap(rules_judge_intrusion(&t->checks, intrusions[i].id, &intrusion, own), err));
+                TRY(check_no_error(rules_judge_intrusion(&t->checks, intrusions[i].id, &intrusion, own), err));
         }
         return 0;
 }
@@ -216,18 +216,18 @@ static int fence_victim(Job *j, LunTest *t, FenceTally *tally, struct storaged_e
         const size_t fencer = get_fencer(t);
         AUTO(freep) char *staying = list_staying(t, t->victim);
         AUTO(observation_deinit) Observation after = { 0 };
-        AUTO(turmoil_deinit)
-        Turmoil u = { t, fencer, n,
-                      (Order) { "fence", LUN_TEST_STREAM_BLOCKS, n, .blocks_per_node = 1, .mark = next_mark(t),
-                                .staying = staying } };
+        AUTO(order_under_load_deinit)
+        OrderUnderLoad u = { t, fencer, n,
+                             (Order) { "fence", LUN_TEST_STREAM_BLOCKS, n, .blocks_per_node = 1, .mark = next_mark(t),
+                                       .staying = staying } };
 
         job_log(j, "%s removes the key of %s from the LUN", t->nodes.items[fencer].name,
                 t->nodes.items[t->victim].name);
-        TRY(run_amid_streams(j, &u, err));
+        TRY(run_under_load(j, &u, err));
         TRY(job_order(j, t, fencer, &(Order) { "read", LUN_TEST_STREAM_BLOCKS, n }, &after, err));
 
         const FenceRound round = { t->victim, &u.answers, &u.answers.items[fencer], &after };
-        TRY(check_no_mishap(rules_judge_fence(&t->checks, &round), err));
+        TRY(check_no_error(rules_judge_fence(&t->checks, &round), err));
         if (round.fence->milliseconds > tally->longest_ms)
                 tally->longest_ms = round.fence->milliseconds;
         if (may_fence(t))
@@ -326,13 +326,18 @@ static int check_zeroing(Job *j, LunTest *t, const char *action, uint32_t first,
 {
         AUTO(observation_deinit) Observation zeroing = { 0 }, read = { 0 };
         const Order fill = { "fill", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE, .mark = next_mark(t) };
-        const Hole zeroed = { &zeroing, &read, first, count, RANGE_SIZE, fill.mark };
+        const Hole zeroed = { .command = &zeroing,
+                              .read = &read,
+                              .first = first,
+                              .count = count,
+                              .range_size = RANGE_SIZE,
+                              .mark = fill.mark };
 
         TRY(job_order(j, t, 0, &fill, NULL, err));
         TRY(job_order(j, t, 0, &(Order) { action, LUN_TEST_RANGE_BLOCKS + first, count }, &zeroing, err));
         TRY(job_order(j, t, t->nodes.n > 1 ? 1 : 0, &(Order) { "read", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE }, &read,
                       err));
-        return check_no_mishap(rules_judge_hole(&t->checks, CHECK_ZERO, &zeroed), err);
+        return check_no_error(rules_judge_hole(&t->checks, CHECK_ZERO, &zeroed), err);
 }
 
 /* The first node makes the holes, and the second reads them. */
@@ -343,23 +348,23 @@ static int step_discard(Job *j, void *data, struct storaged_error *err)
         const uint32_t n = t->nodes.n > 1 ? 2 : 1;
         const Order fill = { "fill", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE, .mark = next_mark(t) };
         const Order read_all = { "read", LUN_TEST_RANGE_BLOCKS, RANGE_SIZE };
-        AUTO(turmoil_deinit)
-        Turmoil u = { t, 0, n,
-                      (Order) { "discard-range", LUN_TEST_RANGE_BLOCKS + DISCARD_FIRST, count_discarded(t),
-                                .n_streams = n, .mark = next_mark(t) } };
+        AUTO(order_under_load_deinit)
+        OrderUnderLoad u = { t, 0, n,
+                             (Order) { "discard-range", LUN_TEST_RANGE_BLOCKS + DISCARD_FIRST, count_discarded(t),
+                                       .n_streams = n, .mark = next_mark(t) } };
 
         TRY(job_order(j, t, 0, &fill, NULL, err));
-        TRY(run_amid_streams(j, &u, err));
+        TRY(run_under_load(j, &u, err));
         TRY(job_order(j, t, n - 1, &read_all, &read, err));
 
-        const Hole discarded = { &u.answers.items[0],
-                                 &read,
-                                 DISCARD_FIRST,
-                                 u.order.count,
-                                 RANGE_SIZE,
-                                 fill.mark,
-                                 n > 1 ? &u.answers.items[1] : NULL };
-        TRY(check_no_mishap(rules_judge_hole(&t->checks, CHECK_DISCARD, &discarded), err));
+        const Hole discarded = { .command = &u.answers.items[0],
+                                 .read = &read,
+                                 .first = DISCARD_FIRST,
+                                 .count = u.order.count,
+                                 .range_size = RANGE_SIZE,
+                                 .mark = fill.mark,
+                                 .stream = n > 1 ? &u.answers.items[1] : NULL };
+        TRY(check_no_error(rules_judge_hole(&t->checks, CHECK_DISCARD, &discarded), err));
 
         /* New volumes are zeroed with this command. A node of 0.6.0 can't send it. */
         if (!release_is_before(job_get_core(j), t->nodes.items[0].name, "0.7.0"))

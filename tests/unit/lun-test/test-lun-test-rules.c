@@ -196,9 +196,9 @@ static void only_a_conflict_on_a_registered_path_fails_a_write(void **state)
                 OBSERVE(writes, rows[i].write);
                 OBSERVE(reads, MARKS("6"));
                 FRESH_CHECKS;
-                const Mishap mishap = rules_judge_writes(&checks, rows[i].id, &writes, &reads, 7);
+                const NodeError failure = rules_judge_writes(&checks, rows[i].id, &writes, &reads, 7);
 
-                assert_int_equal(mishap.error == NULL, rows[i].is_finding);
+                assert_int_equal(failure.error == NULL, rows[i].is_finding);
                 assert_int_equal(checks_get(&checks, rows[i].id), rows[i].is_finding ? CHECK_FAILED : CHECK_NOT_TESTED);
         }
 }
@@ -208,7 +208,7 @@ static void a_write_counts_as_refused_only_after_a_conflict_and_the_old_stamp(vo
         static const struct {
                 const char *attempt, *read;
                 enum check_result result;
-                bool is_mishap;
+                bool is_error;
         } rows[] = {
                 { STATUS("conflict"), MARKS("5"), CHECK_PASSED },
                 { STATUS("unsupported"), MARKS("5"), CHECK_NOT_TESTED, true },
@@ -229,7 +229,7 @@ static void a_write_counts_as_refused_only_after_a_conflict_and_the_old_stamp(vo
                 FRESH_CHECKS;
 
                 assert_int_equal(rules_judge_intrusion(&checks, CHECK_FENCE, &intrusion, &tally.writes).error != NULL,
-                                 rows[i].is_mishap);
+                                 rows[i].is_error);
                 rules_conclude_fences(&checks, &tally);
                 assert_int_equal(checks_get(&checks, CHECK_FENCE), rows[i].result);
         }
@@ -354,7 +354,7 @@ static void holes_must_spare_their_neighbours(void **state)
         static const struct {
                 const char *command, *read;
                 enum check_result discard, zero;
-                bool is_mishap;
+                bool is_error;
         } rows[] = {
                 { STATUS("ok"), MARKS("3,0,0,3"), CHECK_PASSED, CHECK_PASSED },
                 { STATUS("ok"), MARKS("3,3,-1,3"), CHECK_PASSED, CHECK_FAILED },
@@ -371,8 +371,8 @@ static void holes_must_spare_their_neighbours(void **state)
                 const Hole hole = { &o.items[0], &o.items[1], .first = 1, .count = 2, .range_size = 4, .mark = 3 };
                 FRESH_CHECKS;
 
-                assert_int_equal(rules_judge_hole(&checks, CHECK_DISCARD, &hole).error != NULL, rows[i].is_mishap);
-                assert_int_equal(rules_judge_hole(&checks, CHECK_ZERO, &hole).error != NULL, rows[i].is_mishap);
+                assert_int_equal(rules_judge_hole(&checks, CHECK_DISCARD, &hole).error != NULL, rows[i].is_error);
+                assert_int_equal(rules_judge_hole(&checks, CHECK_ZERO, &hole).error != NULL, rows[i].is_error);
                 assert_int_equal(checks_get(&checks, CHECK_DISCARD), rows[i].discard);
                 assert_int_equal(checks_get(&checks, CHECK_ZERO), rows[i].zero);
         }
