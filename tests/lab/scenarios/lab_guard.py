@@ -73,7 +73,14 @@ class Guard(LabCase):
 
     def test_5_crash_loop_does_not_delay_the_reset(self):
         self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
-        self.must(1, "systemd-run sh -c 'while sleep 2; do pkill -KILL -x storaged-guard; done'; pkill -STOP -x corosync")
+        self.must(1, "systemd-run sh -c 'while sleep 2; do pkill -KILL -x storaged-guard; done'")
+
+        def restarts():
+            return int(self.must(1, "systemctl show -P NRestarts storaged-guard"))
+
+        before = restarts()
+        wait_until(lambda: restarts() >= before + 2, "the guard crashes and restarts in a loop", 30, 0.5)
+        self.must(1, "pkill -STOP -x corosync")
         begun = time.monotonic()
         self.assertFalse(self.stays_up(W + 2))
         self.tell("after", f"reset after {time.monotonic() - begun:.1f} s")

@@ -91,18 +91,27 @@ static void begin(Core *c)
         job_begin(c, &(JobSpec) { .name = "cephcreatepool", .id = "kube", .run = run_create }, play_on_end, NULL);
 }
 
-static void run(const char *calls, const char *text)
+/* Creates the pool, and checks which calls that makes, and that its task succeeds. */
+static void expect_success(const char *calls)
 {
         play_run(begin);
         assert_string_equal(play->calls.data, calls);
-        assert_string_equal(play->text, text);
+        assert_string_equal(play->text, "OK");
+}
+
+/* The same, but the task must end with "played", the error of the call that play->fails names. */
+static void expect_failure(const char *calls)
+{
+        play_run(begin);
+        assert_string_equal(play->calls.data, calls);
+        assert_string_equal(play->text, "played");
 }
 
 static void pool_alone(void **state)
 {
         (void) state;
         spec = (CephPoolCreate) { 0 };
-        run(CREATE "\n", "OK");
+        expect_success(CREATE "\n");
 }
 
 static void pool_alone_refused(void **state)
@@ -110,14 +119,14 @@ static void pool_alone_refused(void **state)
         (void) state;
         spec = (CephPoolCreate) { 0 };
         play->fails[0] = "ceph-pool-create";
-        run(CREATE "\n", "played");
+        expect_failure(CREATE "\n"); /* no call to destroy the pool follows */
 }
 
 static void pool_and_storage(void **state)
 {
         (void) state;
         spec = (CephPoolCreate) { .add_storage = "store" };
-        run(CREATE WITH_STORAGE DEFINE "\n", "OK");
+        expect_success(CREATE WITH_STORAGE DEFINE "\n");
         assert_true(is_file("store.keyring"));
         assert_false(is_file("kube.creating"));
 }
@@ -127,9 +136,8 @@ static void erasure_coded(void **state)
         (void) state;
         spec = (CephPoolCreate) { .add_storage = "store", .content = "images", .is_erasure = true };
         play->fails[0] = "add";
-        run(CREATE WITH_STORAGE DEFINE " data-pool=kube-data content=images\n" DESTROY
-                                       "ceph-pool-destroy pool-name=kube-data username=admin\n",
-            "played");
+        expect_failure(CREATE WITH_STORAGE DEFINE " data-pool=kube-data content=images\n" DESTROY
+                                                  "ceph-pool-destroy pool-name=kube-data username=admin\n");
         assert_false(is_file("store.keyring"));
         assert_false(is_file("kube.creating"));
 }
@@ -141,7 +149,7 @@ static void undo_refused(void **state)
         spec = (CephPoolCreate) { .add_storage = "store" };
         play->fails[0] = "add";
         play->fails[1] = "ceph-pool-destroy";
-        run(CREATE WITH_STORAGE DEFINE "\n" DESTROY, "played");
+        expect_failure(CREATE WITH_STORAGE DEFINE "\n" DESTROY);
         assert_true(is_file("kube.creating"));
 }
 
