@@ -18,6 +18,7 @@
  */
 #include "common-lvm/writer.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -234,6 +235,7 @@ int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct sto
         char node[NAME_MAX + 1] = "", path[PATH_MAX];
         int r;
 
+        assert(w->fd < 0 && !w->lock_file); /* taking it twice would wait for ourselves */
         if (!vg_writer_is_needed(c))
                 return 0;
         r = take(w, c, node);

@@ -6,6 +6,7 @@
  */
 #include "core/volume/alias.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -237,6 +238,8 @@ int alias_write(const char *path, enum alias_naming naming, const char *volume, 
 {
         AUTO(freep) char *canonical = NULL;
 
+        assert(path && volume[0]);
+        assert(json_object_is_type(record, json_type_object));
         TRY(volid_canonical(volume, &canonical));
         JSON_SET(record, J_STRING("volume", canonical), J_IF(alias_is(volume), J_STRING("alias", volume)));
         TRY(record_store_file(get_kind(naming), path, record, fence));

@@ -6,6 +6,7 @@
  */
 #include "core/volume/lease.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -395,6 +396,8 @@ static int lease_remove(const char *path, const Lease *l, const Fence *fence)
 
 int lease_store(const char *path, const Lease *l, const Fence *fence, struct storaged_error *err)
 {
+        assert(path);
+        assert(!lease_is_held(l) || l->volume[0]);
         int r = lease_is_held(l) ? lease_write(path, l, fence) : lease_remove(path, l, fence);
 
         return r < 0 ? error_set(err, r, MSG(CANNOT_WRITE_LEASE_VOLUME, "can't write the lease of volume '%s', %s: %s"),

@@ -361,6 +361,8 @@ static int store_lease_under(const Core *c, const Storing *s, const VolumeId *id
         AUTO(freep) char *path = NULL;
         Lease part = v->lease;
 
+        assert(is_lease(s->part));
+        assert(id >= v->ids && id < v->ids + v->n_ids);
         SET_TEXT(part.volume, id->volid);
         if (lease_is_shared(&part) && !belongs_under(v, id, v->lease.partner, c->node))
                 (void) lease_leave(&part, v->lease.partner);
@@ -381,7 +383,6 @@ static int store_lease(const Core *c, const Storing *s, struct storaged_error *e
         const VolumeId *home = &v->ids[v->home];
         bool is_holder = lease_holds(&v->lease, c->node);
 
-        assert(v->home < v->n_ids);
         if (is_holder)
                 TRY(store_lease_under(c, s, home, err));
         EACH_ID (id, v)
@@ -395,6 +396,7 @@ static int store_ticket(const Core *c, const Storing *s, struct storaged_error *
         VolumeRecords *v = s->records;
         AUTO(freep) char *path = NULL;
 
+        assert(s->part == RECORDS_TICKET);
         (void) memcpy(v->ticket.volume, v->ids[v->home].volid, sizeof(v->ticket.volume));
         if (ticket_path(&c->paths, v->ticket.volume, &path) < 0)
                 return error_oom(err);
@@ -438,6 +440,7 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
         int r;
 
         assert(lock);
+        assert(v->home < v->n_ids); /* the records were read */
         if (broken)
                 return invariant_refuse(v->volid, broken, err);
         if (part == RECORDS_NO_MOVE_STATE)

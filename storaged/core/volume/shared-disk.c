@@ -5,6 +5,7 @@
  */
 #include "core/volume/shared-disk.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "base/fs.h"
@@ -29,6 +30,7 @@ int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fen
         AUTO_JSON *o = json_object_new_object();
         int r;
 
+        assert(strchr(volid, ':'));
         JSON_SET(o, J_STRING("volume", volid));
         r = is_shared ? record_store(p, &shared_disk_record_kind, volid, o, fence, NULL)
                       : record_remove(p, &shared_disk_record_kind, volid, fence, NULL);

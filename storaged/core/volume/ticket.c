@@ -8,6 +8,7 @@
  */
 #include "core/volume/ticket.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -272,6 +273,8 @@ static int ticket_remove(const char *path, const Ticket *t, const Fence *fence)
 
 int ticket_store(const char *path, const Ticket *t, const Fence *fence, struct storaged_error *err)
 {
+        assert(path);
+        assert(t->state == TICKET_NONE || t->volume[0]);
         int r = t->state != TICKET_NONE ? ticket_write(path, t, fence) : ticket_remove(path, t, fence);
 
         return r < 0 ? error_set(err, r,
