@@ -146,24 +146,25 @@ int run_list(Cli *c)
                        .wants_text = true,
                        .consume = c->format == OUTPUT_TEXT ? volumes_consume : NULL,
                        .userdata = &volumes };
-        Span rows;
+        Slice rows;
 
         if (r == 0)
                 r = cli_request(c, &rq, &a);
         if (r != 0)
                 return r;
-        rows = span_member((Span) { a.text, a.text_len }, "data");
-        if (c->format != OUTPUT_TEXT && rows.p)
-                rows = span_value(rows.p, rows.len);
-        if (rows.p && c->format == OUTPUT_TEXT) {
+        if (c->format == OUTPUT_TEXT)
+                rows = json_scan_find_start((Slice) { a.text, a.text_len }, "data");
+        else
+                rows = json_scan_find((Slice) { a.text, a.text_len }, "data");
+        if (rows.len > 0 && c->format == OUTPUT_TEXT) {
                 r = volumes_print(&volumes, stdout, rows);
                 if (r >= 0 && output_is_for_people())
                         list_named_by_hand(c);
-        } else if (rows.p && c->format == OUTPUT_JSON) {
-                (void) fwrite(rows.p, 1, rows.len, stdout);
+        } else if (rows.len > 0 && c->format == OUTPUT_JSON) {
+                (void) fwrite(rows.data, 1, rows.len, stdout);
                 (void) fputc('\n', stdout);
         } else {
-                r = rows.p ? json_parse(rows.p, rows.len, &data) : -EINVAL;
+                r = rows.len > 0 ? json_parse(rows.data, rows.len, &data) : -EINVAL;
                 if (r >= 0)
                         r = output_value(stdout, data, c->format);
         }

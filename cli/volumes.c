@@ -6,20 +6,22 @@
 #include "cli/volumes.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/try.h"
 #include "cli/output.h"
 #include "wire/json.h"
 
 #define WRITE_SIZE (32u << 10)
 
 typedef struct Volume {
-        Span volid, format, content; /* ready to be printed */
-        Span size;                   /* digits; SPAN_NONE: unknown */
-        Span vmid;                   /* digits; SPAN_NONE: no owner */
-        Span space;                  /* an object; SPAN_NONE: not thin */
+        Slice volid, format, content; /* ready to be printed */
+        Slice size;                   /* digits; without data: unknown */
+        Slice vmid;                   /* digits; without data: no owner */
+        Slice space;                  /* an object; without data: not thin */
         bool is_approximate;
 } Volume;
 
@@ -37,71 +39,90 @@ void volumes_deinit(Volumes *v)
         strlist_deinit(&v->aside);
 }
 
-static bool is_plain(Span s)
+static bool slice_is(Slice s, const char *text)
 {
-        for (size_t i = 0; i < s.len; i++)
-                if ((unsigned char) s.p[i] < 0x20 || (unsigned char) s.p[i] >= 0x7f)
+        return strlen(text) == s.len && memcmp(s.data, text, s.len) == 0;
+}
+
+/* Finds the content of a string that is printable ASCII without escapes. Returns false for any other value. */
+static bool read_plain_string(Slice value, Slice *ret)
+{
+        if (value.len < 2 || value.data[0] != '"' || value.data[value.len - 1] != '"')
+                return false;
+        for (size_t i = 1; i < value.len - 1; i++)
+                if (value.data[i] < 0x20 || value.data[i] >= 0x7f || value.data[i] == '"' || value.data[i] == '\\')
                         return false;
+        *ret = (Slice) { value.data + 1, value.len - 2 };
         return true;
 }
 
+/* Returns false unless the value is a number of digits only. */
+static bool read_uint(Slice value, uint64_t *ret)
+{
+        uint64_t n = 0;
+
+        for (size_t i = 0; i < value.len; i++)
+                if (value.data[i] < '0' || value.data[i] > '9' || ckd_mul(&n, n, 10) ||
+                    ckd_add(&n, n, value.data[i] - '0'))
+                        return false;
+        *ret = n;
+        return value.len > 0;
+}
+
 /* A string as it is printed, with control characters escaped. */
-static int read_text(Volumes *v, Span value, Span *ret)
+static int read_text(Volumes *v, Slice value, Slice *ret)
 {
         AUTO(strbuf_deinit) StrBuf escaped = STRBUF_INIT;
         AUTO_JSON *o = NULL;
         const char *s;
-        Span plain;
 
-        *ret = (Span) { "", 0 };
-        if (!span_is_string(value))
+        *ret = (Slice) { "", 0 };
+        if (value.data[0] != '"' || read_plain_string(value, ret))
                 return 0;
-        if (span_plain_string(value, &plain) && is_plain(plain)) {
-                *ret = plain;
-                return 0;
-        }
-        if (json_parse(value.p, value.len, &o) < 0)
+        if (json_parse(value.data, value.len, &o) < 0)
                 return -EINVAL;
         output_escape(&escaped, json_object_get_string(o), false);
         if (strbuf_error(&escaped) < 0 || strlist_add(&v->aside, escaped.data ? escaped.data : "", escaped.len) < 0)
                 return -ENOMEM;
         s = v->aside.items[v->aside.n - 1];
-        *ret = (Span) { s, strlen(s) };
+        *ret = (Slice) { s, strlen(s) };
         return 0;
 }
 
 /* A number, maybe in quotes. */
-static Span read_number(Span value)
+static Slice read_number(Slice value)
 {
         uint64_t number;
-        Span s = value;
+        Slice s = value;
 
-        (void) span_plain_string(value, &s);
-        return span_uint(s, &number) ? s : SPAN_NONE;
+        (void) read_plain_string(value, &s);
+        return read_uint(s, &number) ? s : (Slice) { 0 };
 }
 
-static int read_member(Volumes *v, Volume *row, Span key, Span value)
+static int read_member(Volumes *v, Volume *row, const JsonScan *member)
 {
-        if (span_is(key, "volid"))
+        const Slice value = member->value;
+
+        if (json_scan_is_named(member, "volid"))
                 return read_text(v, value, &row->volid);
-        if (span_is(key, "format"))
+        if (json_scan_is_named(member, "format"))
                 return read_text(v, value, &row->format);
-        if (span_is(key, "content"))
+        if (json_scan_is_named(member, "content"))
                 return read_text(v, value, &row->content);
-        if (span_is(key, "size"))
+        if (json_scan_is_named(member, "size"))
                 row->size = read_number(value);
-        else if (span_is(key, "vmid"))
-                row->vmid = span_is(value, "0") ? SPAN_NONE : read_number(value);
-        else if (span_is(key, "space"))
+        else if (json_scan_is_named(member, "vmid"))
+                row->vmid = slice_is(value, "0") ? (Slice) { 0 } : read_number(value);
+        else if (json_scan_is_named(member, "space"))
                 row->space = value;
-        else if (span_is(key, "approximate-size"))
-                row->is_approximate = span_is(value, "1") || span_is(value, "true");
+        else if (json_scan_is_named(member, "approximate-size"))
+                row->is_approximate = slice_is(value, "1") || slice_is(value, "true");
         return 0;
 }
 
-static size_t width_of(Span s)
+static size_t width_of(Slice s)
 {
-        return output_width(s.p, s.len);
+        return output_width(s.data, s.len);
 }
 
 static void add_padding(StrBuf *b, size_t width, size_t used)
@@ -116,48 +137,49 @@ static void add_padding(StrBuf *b, size_t width, size_t used)
         }
 }
 
-static void add_left(StrBuf *b, Span s, size_t width)
+static void add_left(StrBuf *b, Slice s, size_t width)
 {
-        strbuf_add(b, s.p ? s.p : "", s.len);
+        strbuf_add(b, s.data ? s.data : "", s.len);
         add_padding(b, width, width_of(s));
         strbuf_addc(b, ' ');
 }
 
-static void add_space(StrBuf *b, Span space)
+static void add_space(StrBuf *b, Slice space)
 {
         char buf[OUTPUT_CELL_SIZE];
-        Span key, value;
+        JsonScan members;
         uint64_t bytes;
-        size_t at = 0;
 
-        while (span_next_member(space, &at, &key, &value) > 0)
-                if (span_is(key, "allocated") && span_uint(value, &bytes))
+        if (!json_scan_begin(&members, space, '{'))
+                return;
+        while (json_scan_next(&members) > 0)
+                if (json_scan_is_named(&members, "allocated") && read_uint(members.value, &bytes))
                         strbuf_addf(b, "  %s allocated", output_size(bytes, 1, buf));
-                else if (span_is(key, "used") && span_uint(value, &bytes))
+                else if (json_scan_is_named(&members, "used") && read_uint(members.value, &bytes))
                         strbuf_addf(b, ", %s of data", output_size(bytes, 1, buf));
 }
 
 /* Formats all that does not depend on other rows. */
 static Line line_make(StrBuf *b, const Volume *row)
 {
-        Span size = row->size.p ? row->size : (Span) { "-", 1 };
+        Slice size = row->size.data ? row->size : (Slice) { "-", 1 };
         Line l = { .at = b->len,
                    .volid_width = (uint32_t) width_of(row->volid),
                    .volid_end = (uint32_t) row->volid.len,
                    .format_len = (uint32_t) row->format.len };
 
-        strbuf_add(b, row->volid.p, row->volid.len);
+        strbuf_add(b, row->volid.data, row->volid.len);
         add_left(b, row->format, 7);
         add_left(b, row->content, 9);
         l.size_start = (uint32_t) (b->len - l.at);
-        if (row->size.p && row->is_approximate)
+        if (row->size.data && row->is_approximate)
                 strbuf_addc(b, '~');
-        strbuf_add(b, size.p, size.len);
+        strbuf_add(b, size.data, size.len);
         l.size_end = (uint32_t) (b->len - l.at);
-        if (row->vmid.p) {
+        if (row->vmid.data) {
                 strbuf_addc(b, ' ');
-                strbuf_add(b, row->vmid.p, row->vmid.len);
-                if (row->space.p && output_is_for_people())
+                strbuf_add(b, row->vmid.data, row->vmid.len);
+                if (row->space.data && output_is_for_people())
                         add_space(b, row->space);
         }
         l.end = (uint32_t) (b->len - l.at);
@@ -171,51 +193,50 @@ static int volumes_add(Volumes *v, const Volume *row)
         uint64_t bytes;
         Line l;
 
-        if (output_is_human() && row->size.p && span_uint(row->size, &bytes)) {
+        if (output_is_human() && row->size.data && read_uint(row->size, &bytes)) {
                 shown = *row;
-                shown.size.p = output_size(bytes, 1, buf);
+                shown.size.data = output_size(bytes, 1, buf);
                 shown.size.len = strlen(buf);
                 row = &shown;
         }
         l = line_make(&v->text, row);
         v->volid_width = MAX(v->volid_width, l.volid_width);
-        v->size_digits = MAX(v->size_digits, row->size.p ? row->size.len : 1);
+        v->size_digits = MAX(v->size_digits, row->size.data ? row->size.len : 1);
         v->any_approximate |= row->is_approximate;
         return VEC_PUSH(&v->lines, l);
 }
 
-/* Returns as span_next_element(), and moves *at past the row. */
-static int next_row(Volumes *v, Span rows, size_t *at, Volume *ret)
+/* Returns as json_scan_next(). */
+static int next_row(Volumes *v, JsonScan *rows, Volume *ret)
 {
-        Span object, key, value;
-        size_t len = 0;
-        int r = span_next_element(rows, at, &object);
+        JsonScan members;
 
-        if (r <= 0)
-                return r;
+        if (!TRY(json_scan_enter_next(rows)))
+                return 0;
+        if (!json_scan_begin(&members, rows->value, '{'))
+                return -EINVAL;
         *ret = (Volume) { 0 };
-        while ((r = span_next_member(object, &len, &key, &value)) > 0) {
-                r = read_member(v, ret, key, value);
-                if (r < 0)
-                        return r;
-        }
-        if (r < 0)
-                return r;
-        span_move(rows, at, object, len);
+        while (TRY(json_scan_next(&members)))
+                TRY(read_member(v, ret, &members));
+        json_scan_leave(rows, &members);
         return 1;
 }
 
 void volumes_consume(void *volumes, StrBuf *body)
 {
-        Span rows = body->data ? span_member((Span) { body->data, body->len }, "data") : SPAN_NONE;
-        size_t at = 0, taken = 0;
+        JsonScan rows;
+        size_t taken = 0;
         Volume row;
 
+        if (!body->data ||
+            !json_scan_begin(&rows, json_scan_find_start((Slice) { body->data, body->len }, "data"), '['))
+                return;
+        const char *first = rows.rest.data;
         /* A row goes together with its comma, so another one must follow. */
-        while (next_row(volumes, rows, &at, &row) > 0 && str_skip(rows.p + at, ",{") && volumes_add(volumes, &row) >= 0)
-                taken = at;
+        while (next_row(volumes, &rows, &row) > 0 && str_skip(rows.rest.data, ",{") && volumes_add(volumes, &row) >= 0)
+                taken = (size_t) (rows.rest.data + 1 - first);
         if (taken > 0)
-                strbuf_remove(body, (size_t) (rows.p - body->data) + 1, taken);
+                strbuf_remove(body, (size_t) (first - body->data), taken);
 }
 
 static bool has_owner(const Line *l)
@@ -262,7 +283,7 @@ static void add_line(StrBuf *b, const Volumes *v, const Line *l)
         strbuf_addc(b, '\n');
 }
 
-int volumes_print(Volumes *v, FILE *f, Span rows)
+int volumes_print(Volumes *v, FILE *f, Slice rows)
 {
         static const Volume titles = {
                 .volid = { "Volid", 5 },
@@ -273,11 +294,13 @@ int volumes_print(Volumes *v, FILE *f, Span rows)
         };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         Line header = line_make(&v->text, &titles);
-        size_t at = 0;
+        JsonScan scan;
         Volume row;
         int r;
 
-        while ((r = next_row(v, rows, &at, &row)) > 0)
+        if (!json_scan_begin(&scan, rows, '['))
+                return -EINVAL;
+        while ((r = next_row(v, &scan, &row)) > 0)
                 if (volumes_add(v, &row) < 0)
                         return -ENOMEM;
         if (r >= 0)

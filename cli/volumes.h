@@ -5,7 +5,7 @@
 
 #include "base/str.h"
 #include "base/vec.h"
-#include "cli/span.h"
+#include "wire/json-scan.h"
 
 /* The rows that have been read. Zeroed is empty. */
 typedef struct Volumes {
@@ -24,4 +24,4 @@ void volumes_deinit(Volumes *v);
  */
 void volumes_consume(void *volumes, StrBuf *body);
 /* Adds `rows`, which begins with a JSON array of volumes, and prints all. -EINVAL if it does not, -ENOMEM. */
-int volumes_print(Volumes *v, FILE *f, Span rows);
+int volumes_print(Volumes *v, FILE *f, Slice rows);

@@ -68,7 +68,7 @@ bool json_scan_begin(JsonScan *s, Slice text, char kind)
         return skip_sign(&s->rest, kind);
 }
 
-int json_scan_next(JsonScan *s)
+int json_scan_enter_next(JsonScan *s)
 {
         if (skip_sign(&s->rest, s->end))
                 return 0;
@@ -80,6 +80,20 @@ int json_scan_next(JsonScan *s)
                 if (s->name.len < 2 || s->name.data[0] != '"' || !skip_sign(&s->rest, ':'))
                         return -EINVAL;
         }
+        skip_blanks(&s->rest);
+        s->value = s->rest;
+        return s->value.len > 0 ? 1 : -EINVAL;
+}
+
+void json_scan_leave(JsonScan *s, const JsonScan *inner)
+{
+        s->rest = inner->rest;
+}
+
+int json_scan_next(JsonScan *s)
+{
+        if (!TRY(json_scan_enter_next(s)))
+                return 0;
         s->value = cut_value(&s->rest);
         return s->value.len > 0 ? 1 : -EINVAL;
 }
@@ -95,20 +109,25 @@ int json_scan_parse_next(JsonScan *s, json_object **row)
         return 1;
 }
 
-bool json_scan_is_named(const JsonScan *s, const char *name)
-{
-        return s->name.len == strlen(name) + 2 && memcmp(s->name.data + 1, name, s->name.len - 2) == 0;
-}
-
-Slice json_scan_find(Slice object, const char *name)
+Slice json_scan_find_start(Slice object, const char *name)
 {
         JsonScan s;
 
         if (json_scan_begin(&s, object, '{'))
-                while (json_scan_next(&s) > 0)
+                while (json_scan_enter_next(&s) > 0) {
                         if (json_scan_is_named(&s, name))
                                 return s.value;
+                        if (cut_value(&s.rest).len == 0)
+                                break;
+                }
         return (Slice) { "", 0 };
+}
+
+Slice json_scan_find(Slice object, const char *name)
+{
+        Slice rest = json_scan_find_start(object, name);
+
+        return cut_value(&rest);
 }
 
 size_t json_scan_count(Slice text)

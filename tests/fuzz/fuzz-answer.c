@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What pvesm reads of an answer without building a tree: spans, the list of volumes, the output of --once. */
+/* What pvesm reads of an answer without building a tree: the list of volumes, the output of --once. */
 #include <errno.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -8,7 +8,6 @@
 
 #include "cli/client.h"
 #include "cli/once.h"
-#include "cli/span.h"
 #include "cli/volumes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -18,7 +17,7 @@ static char *table_of(const char *text, size_t size, size_t step)
 {
         AUTO(volumes_deinit) Volumes v = { 0 };
         AUTO(strbuf_deinit) StrBuf body = STRBUF_INIT;
-        Span answer = { text, size };
+        Slice answer = { text, size };
         char *table = NULL;
         size_t len;
         FILE *f = open_memstream(&table, &len);
@@ -26,9 +25,9 @@ static char *table_of(const char *text, size_t size, size_t step)
         for (size_t at = 0; step > 0 && at < size; at += step) {
                 strbuf_add(&body, text + at, size - at < step ? size - at : step);
                 volumes_consume(&v, &body);
-                answer = (Span) { body.data, body.len };
+                answer = (Slice) { body.data, body.len };
         }
-        (void) volumes_print(&v, f, span_member(answer, "data"));
+        (void) volumes_print(&v, f, json_scan_find_start(answer, "data"));
         (void) fclose(f);
         return table;
 }
@@ -38,16 +37,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         char *text = malloc(size ? size : 1); /* of its exact size, so that a step too far is seen */
-        Span rows;
+        Slice rows;
 
         if (!text)
                 return 0;
         memcpy(text, data, size);
-        rows = span_member((Span) { text, size }, "data");
-        if (rows.p) {
+        rows = json_scan_find_start((Slice) { text, size }, "data");
+        if (rows.len > 0) {
                 AUTO(freep) char *whole = table_of(text, size, 0), *pieces = table_of(text, size, size / 7 + 1);
 
-                (void) span_value(rows.p, rows.len);
                 if (!str_eq(whole, pieces))
                         abort();
         }

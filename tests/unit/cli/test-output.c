@@ -13,7 +13,6 @@
 
 #include "cli/once.h"
 #include "cli/progress.h"
-#include "cli/span.h"
 #include "cli/volumes.h"
 #include "wire/json.h"
 
@@ -148,7 +147,8 @@ static void volumes_are(const char *rows, const char *expected)
                 if (step == 1)
                         assert_null(strstr(body.data, "},{\"volid"));
                 printed_begin(&p);
-                assert_int_equal(volumes_print(&v, p.f, span_member((Span) { body.data, body.len }, "data")), 0);
+                assert_int_equal(volumes_print(&v, p.f, json_scan_find_start((Slice) { body.data, body.len }, "data")),
+                                 0);
                 printed_is(&p, expected);
         }
 }
@@ -221,32 +221,29 @@ static void broken_lists_are_refused(void **state)
                 Printed p;
 
                 printed_begin(&p);
-                if (volumes_print(&v, p.f, (Span) { texts[i], strlen(texts[i]) }) != -EINVAL)
+                if (volumes_print(&v, p.f, (Slice) { texts[i], strlen(texts[i]) }) != -EINVAL)
                         fail_msg("%s", texts[i]);
                 printed_is(&p, "");
         }
 }
 
-static void spans_find_members(void **state)
+static void assert_slice(Slice s, const char *text)
+{
+        assert_int_equal(s.len, strlen(text));
+        assert_memory_equal(s.data, text, s.len);
+}
+
+static void members_are_found_in_the_text(void **state)
 {
         static const char text[] = " {\"a\" : \"x}\\\"\" , \"data\":[1,{\"b\":[]}], \"n\":12}";
-        Span all = { text + 1, sizeof(text) - 2 }, v;
-        uint64_t n = 0;
+        const Slice all = { text, sizeof(text) - 1 };
 
         (void) state;
-        v = span_member(all, "data");
-        v = span_value(v.p, v.len);
-        assert_true(span_is(v, "[1,{\"b\":[]}]"));
-        v = span_member(all, "n");
-        assert_true(span_uint(span_value(v.p, v.len), &n));
-        assert_int_equal(n, 12);
-        assert_null(span_member(all, "b").p);
-        v = span_member(all, "a");
-        v = span_value(v.p, v.len);
-        assert_true(span_is_string(v));
-        assert_false(span_plain_string(v, &v));
-        assert_false(span_uint((Span) { "18446744073709551616", 20 }, &n));
-        assert_null(span_value("\"open", 5).p);
+        assert_slice(json_scan_find(all, "data"), "[1,{\"b\":[]}]");
+        assert_slice(json_scan_find(all, "n"), "12");
+        assert_slice(json_scan_find_start(all, "n"), "12}");
+        assert_slice(json_scan_find(all, "a"), "\"x}\\\"\"");
+        assert_int_equal(json_scan_find(all, "b").len, 0);
 }
 
 static void once_answers_are_read(void **state)
@@ -299,7 +296,7 @@ int main(void)
                 cmocka_unit_test(an_empty_list_has_its_header),
                 cmocka_unit_test(volume_names_are_escaped),
                 cmocka_unit_test(broken_lists_are_refused),
-                cmocka_unit_test(spans_find_members),
+                cmocka_unit_test(members_are_found_in_the_text),
                 cmocka_unit_test(once_answers_are_read),
                 cmocka_unit_test(progress_bar_fits_the_terminal),
         };
