@@ -20,8 +20,6 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
-#define EMPTY_OVERLAY_BYTES (256 << 10) /* the size of an empty qcow2 file: four clusters for header and tables */
-
 typedef struct Start {
         const Guest *guest;
         bool is_arriving;
