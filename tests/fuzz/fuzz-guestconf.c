@@ -42,8 +42,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = guestconf_disks((const char *) data, size, &disks);
 
-        assert(r == 0 || r == -E2BIG);
         assert(textfile_read(data, size, 0, &text) == 0);
+        assert(r == 0 || r == -E2BIG || (r == -EILSEQ && text.nul_line > 0));
         assert(disks.n <= GUESTCONF_DISKS_MAX);
         for (size_t i = 0; i < disks.n; i++) {
                 char storage[STORAGE_ID_MAX];
