@@ -29,7 +29,7 @@ def named_steps():
     elsewhere = ("lease.", "ticket.", "takeover.", "lun.", "ceph.")  # test_migrate, test_takeover, lab_lun, test_ceph_admin
     elsewhere += ("move.", "drain.", "guest.", "member.", "join.", "rotate.", "isolate.", "separate.", "cutoff.")
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
-    elsewhere += ("ha.manager.",)  # test_failover
+    elsewhere += ("ha.manager.", "ha.rename.", "hot-plug.")  # test_failover, test_ownership, test_hot_plug
     elsewhere += ("migration.", "migration-snapshots.")  # test_guest_migrate_kill, test_guest_migrate
     elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_in_use
     elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
@@ -62,6 +62,7 @@ class Stream:
 
 class Kill(DaemonTest):
     wants_daemon = False
+    may_miss_faults = True  # each story tries all likely points; the last test checks that every point was passed
 
     # --- operations: name -> (steps it can pass, how it is done). Each works on what `prepare` made.
     def op_alloc_raw(self, d):

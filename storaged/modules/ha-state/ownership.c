@@ -3,7 +3,6 @@
 #include "modules/ha-state/ownership.h"
 
 #include "base/alloc.h"
-#include "base/fault.h"
 #include "base/try.h"
 #include "modules/guest-record/record.h"
 #include "modules/ha-state/record-kinds.h"
@@ -85,14 +84,12 @@ static int lock_for_write(Job *j, const HaOwnership *o, ClusterLock **ret, struc
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(ha_ownership_deinit) HaOwnership now = { 0 };
 
-        (void) fault_point("ha.owner.before-lock");
         TRY(job_lock(j, HA_LOCK, false, HA_LOCK_WAIT_USEC, &lock, err));
         if (TRY(job_ha_ownership_find(j, o->id, &now, err)) == 0)
                 return ha_ownership_refuse(job_get_core(j), err);
         /* The resource may have left this node and come back. */
         if (!str_eq(now.definition.xml ?: "", o->definition.xml ?: "") || !json_object_equal(now.profile, o->profile))
                 return refuse_changed(o->id, err);
-        (void) fault_point("ha.owner.locked");
         *ret = TAKE(lock);
         return 0;
 }
