@@ -41,16 +41,18 @@ static int compare_members(const void *a, const void *b)
         return (x > y) - (x < y);
 }
 
-static void add_file(Series *s, const char *file)
+/* The name is parsed, because a guest may be named after another guest's UUID. */
+static void add_file(Series *s, const char *file, const char *uuid)
 {
         const int stem = (int) strcspn(file, ".");
         Member member = { .is_claim = str_eq(file + stem, BACKUP_CLAIM) };
 
-        strlist_append(&s->files, file);
-        if (!member.is_claim && !str_eq(file + stem, GUEST_BACKUP_EXTENSION))
+        if (!guest_backup_parse_layer(file, member.manifest))
+                (void) snprintf(member.manifest, sizeof(member.manifest), "%.*s" GUEST_BACKUP_EXTENSION, stem, file);
+        if (!guest_backup_name_parse(member.manifest, &member.name) || !str_eq(member.name.uuid, uuid))
                 return;
-        (void) snprintf(member.manifest, sizeof(member.manifest), "%.*s" GUEST_BACKUP_EXTENSION, stem, file);
-        if (guest_backup_name_parse(member.manifest, &member.name))
+        strlist_append(&s->files, file);
+        if (member.is_claim || str_eq(file, member.manifest))
                 VEC_APPEND(&s->members, member);
 }
 
@@ -70,7 +72,7 @@ static int series_read(Call *c, const BackupFiles *f, Series *ret)
                 return backup_files_fail_read(f->directory, r, c->err);
         VEC_EACH (name, &names)
                 if (strstr(*name, own.uuid))
-                        add_file(ret, *name);
+                        add_file(ret, *name, own.uuid);
         strlist_sort(&ret->files);
         if (ret->members.n > 0)
                 qsort(ret->members.items, ret->members.n, sizeof(Member), compare_members);

@@ -266,6 +266,12 @@ class Restores(WithGuests):
             self.assertEqual(json.loads(Path(stem + "json").read_text())["version"], 2)
             self.guest("restore", backup, "--storage", "two", "--name", "copy-" + fmt)
             self.assert_has_data("copy-" + fmt)
+            self.guest("backup", fmt, "--storage", "nas", "--chain", "30")
+            run("qemu-io", "--object", KEY, "--image-opts", "-c", "write -P 6 0 4k",
+                f"file.filename={path}," + ("driver=luks,key-secret=key" if fmt == "raw" else "driver=qcow2,encrypt.key-secret=key"))
+            self.guest("backup", fmt, "--storage", "nas", "--chain", "30")
+            [saved] = json.loads(max(Path(stem).parent.glob(f"backup-{fmt}-*.json")).read_text())["disks"]
+            self.assertEqual((saved["method"], saved["layers"][-1].get("blocks")), ("compared", 1))
             if fmt == "qcow2":
                 self.refused("inside the raw volume", "disk", "resize", "copy-qcow2", "vda", "+8M")
             self.virsh("start", "--paused", fmt)

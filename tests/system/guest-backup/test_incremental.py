@@ -10,8 +10,10 @@ import signal
 import unittest
 
 from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, run, seed, wait_until
+from tests.lib.guests.backups import UUID
 from tests.lib.guests.increments import BLOCK, WithIncrements
 from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
+from tests.lib.guests.libvirtguest import DISK
 from tests.lib.guests.migrating import Migrating
 from tests.lib.guests.moving import LOG, SIZE
 from tests.lib.releases.release import previous_release
@@ -232,6 +234,17 @@ class Freeing(IncrementTest):
                 self.check(backup)
                 self.d.pvesm("guest", "verify", backup)
         self.assertEqual(self.files(), [])
+
+    def test_a_guest_that_is_named_after_the_uuid_of_another(self):
+        path = self.d.path(self.disk("two", "qcow2", vmid=101))
+        pathlib.Path(self.tmp, "other.xml").write_text(f"""<domain type='qemu'><name>of-{UUID}</name><memory>16384</memory>
+            <os><type arch='x86_64'>hvm</type></os><devices>{DISK.format("qcow2", "", path, "b")}</devices></domain>""")
+        self.virsh("define", self.tmp + "/other.xml")
+        first, second = (self.d.pvesm("guest", "backup", "of-" + UUID, "--storage", "nas", "--chain", "30").out.split("'")[-2]
+                         for _ in range(2))
+        self.d.pvesm("free", first)
+        self.d.pvesm("free", self.increment("full", "no-parent"))
+        self.d.pvesm("guest", "verify", second)
 
     def test_the_parent_is_freed_during_a_backup(self):
         [parent] = self.chain(1)
