@@ -87,7 +87,9 @@ class Export(WithLibvirt, DaemonTest):
         run("qemu-io", "-f", "raw", "-t", "unsafe", *(f"-cwrite -P 7 {mib}M 32M" for mib in range(0, 1536, 32)), self.d.path(large))
         self.boot(self.volid, large)
         tool = pathlib.Path(self.tmp, "qemu-img")  # a target that hangs until the backup is over
-        tool.write_text(f"#!/bin/sh\n: > {self.tmp}/copying; while [ -e {self.tmp}/copying ]; do sleep 0.1; done; exit 1\n")
+        real = shutil.copy("/usr/bin/qemu-img", self.tmp + "/real-qemu-img")
+        tool.write_text(f'#!/bin/sh\n[ "$1" = convert ] || exec {real} "$@"\n'
+                        f": > {self.tmp}/copying; while [ -e {self.tmp}/copying ]; do sleep 0.1; done; exit 1\n")
         tool.chmod(0o755)
         self.d.stop()
         self.start_daemon(wrapper=("unshare", "-m", "--propagation", "slave", "sh", "-c", f'mount --bind {tool} /usr/bin/qemu-img; exec "$@"', "sh"))
