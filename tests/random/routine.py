@@ -32,9 +32,11 @@ def list_backups(w):
 
 def age_backups(w, job):
     """Turns the backups into old ones of that job, so that it is due, and prunes them."""
+    def age_stamp(match):
+        return time.strftime(TIME_IN_NAME, time.gmtime(calendar.timegm(time.strptime(match[0], TIME_IN_NAME)) - TWO_YEARS))
+
     def age(text):
-        return re.sub(r"\d{8}T\d{6}Z", lambda m: time.strftime(TIME_IN_NAME, time.gmtime(calendar.timegm(time.strptime(m[0], TIME_IN_NAME)) - TWO_YEARS)),
-                      text)
+        return re.sub(r"\d{8}T\d{6}Z", age_stamp, text)
 
     def rename(files):
         for file in list(files):

@@ -148,7 +148,8 @@ class Increments(DomainWords, HaWords, LabCase):
         self.write(2)
         self.sh(2, "pvesm guest stop web")
         self.back_up(2, "compared")
-        self.sh(2, f"pvesm snapshot rollback {self.volumes['vdb']} before; pvesm snapshot rollback {self.volumes['vdc']} before; pvesm guest start web")
+        self.sh(2, f"pvesm snapshot rollback {self.volumes['vdb']} before; pvesm snapshot rollback {self.volumes['vdc']} before")
+        self.sh(2, "pvesm guest start web")
         self.content.update(before)
         self.back_up(2, "compared")
 

@@ -210,7 +210,8 @@ class Jobs(WithBackups, DaemonTest):
         jobs.write_text(jobs.read_text().replace("\tchain 30\n", ""))  # as 0.6.0 has written it
         self.assertEqual([disk.get("layers") for disk in self.run_job_once_more("--comment", "edited")], [None] * 2)
         self.assertEqual([name for name in self.files() if name.startswith("layer-")], [])
-        self.assertEqual([(disk["method"], disk["compressed"]) for disk in self.run_job_once_more("--chain", "5", "--compress", "1")], [("full", 1)] * 2)
+        disks = self.run_job_once_more("--chain", "5", "--compress", "1")
+        self.assertEqual([(disk["method"], disk["compressed"]) for disk in disks], [("full", 1)] * 2)
         jobs.write_text(jobs.read_text().replace("chain 5", "chain 0"))
         self.assertIn("invalid value '0' for chain: use a number from 1 to 100", self.d.get("/cluster/backup/night")["error"])
 
