@@ -3,8 +3,8 @@
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
-                                     copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup increments
-                                     scale many_guests many_nodes sick failover failover_tuned failover_native
+                                     copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup
+                                     increments scale many_guests many_nodes sick failover failover_tuned failover_native
     bench.py --compare FIRST SECOND  names each ratio that differs by more than 0.1 between two runs' JSON files
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.

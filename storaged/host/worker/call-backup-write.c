@@ -111,7 +111,8 @@ static int has_same_end(Write *w)
         AUTO(freep) uint8_t *buffer = aligned_alloc(DISK_ALIGNMENT, (size_t) 2 * BACKUP_BLOCK);
         uint64_t offset = 0;
 
-        alloc_check(buffer);
+        if (!buffer)
+                alloc_abort();
         const int found = last_block_find(&w->target.disk, w->dirty, BACKUP_BLOCK, buffer, &offset);
         if (found < 0)
                 return error_set(w->call->err, blame_parent(w, found), MSG(CANNOT_READ, "can't read %s: %s"),

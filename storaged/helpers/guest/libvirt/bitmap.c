@@ -52,9 +52,9 @@ static json_object *find_top_node(const Step *s, json_object *drives)
         AUTO(freep) char *folder = xasprintf("/machine/peripheral/%s/", alias ?: "");
 
         JSON_EACH (drive, drives) {
-                const char *device = json_get_string(drive, "qdev");
+                const char *device = json_get_string(drive, "qdev") ?: "";
 
-                if (alias && device && (str_eq(device, alias) || str_skip(device, folder)))
+                if (alias && (str_eq(device, alias) || str_skip(device, folder)))
                         return json_get(drive, "inserted");
         }
         return NULL;
