@@ -104,6 +104,7 @@ static int record_read_end(TaskStore *s, Task *t)
                 t->exit_status = strdup("the record can't be read");
                 return t->exit_status ? 0 : -ENOMEM;
         }
+        task_load_object(t);
         t->log_size = (size_t) st.st_size;
         t->end_time = (int64_t) st.st_mtime;
         r = task_log_read_end(t->fd, &t->exit_status);

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Describes a task for clients: what it works on, its steps, and whether it can be stopped. */
+#include <sys/xattr.h>
+
 #include "base/alloc.h"
 #include "core/job/task-record.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
+
+/* The extended attribute of a task's log file that has the id of its storage or volume. */
+#define OBJECT_ATTRIBUTE "user.storaged.object"
 
 /* The task types whose id names the object that they work on, each with the type of that object. */
 static const struct {
@@ -28,6 +34,19 @@ void task_set_storage(Task *t, const char *storage, const char *volname)
                 volid = xasprintf("%s:%s", storage, volname);
         json_object_put(t->object);
         t->object = volid ? object_new("volume", volid) : object_new("storage", storage);
+        /* After a failure, the task only lacks its object when storaged has restarted. */
+        if (t->fd >= 0)
+                (void) fsetxattr(t->fd, OBJECT_ATTRIBUTE, volid ?: storage, strlen(volid ?: storage), 0);
+}
+
+void task_load_object(Task *t)
+{
+        char id[STORAGE_ID_MAX + STORAGED_VOLNAME_MAX] = "";
+
+        if (fgetxattr(t->fd, OBJECT_ATTRIBUTE, id, sizeof(id) - 1) <= 0)
+                return;
+        task_log_clean(id);
+        t->object = object_new(strchr(id, ':') ? "volume" : "storage", id);
 }
 
 void task_plan(Task *t, const char *const *steps)

@@ -99,5 +99,7 @@ void task_store_trim(TaskStore *s);
 void task_news(Task *t);
 /* task-outline.c: adds "object", "steps", "can_stop" and "stopped" to a row or a status. */
 int task_add_outline(const Task *t, json_object *o);
+/* Reads what task_set_storage() has stored with the open log file. */
+void task_load_object(Task *t);
 /* Gives the running step its last state. */
 void task_end_step(Task *t, const char *state);
