@@ -219,6 +219,8 @@ static void add_state(StrBuf *row, Core *c, const StorageConfig *s)
                 word = "degraded";
         jsonw_add_uint(row, "active", active);
         jsonw_add_string(row, "state", word);
+        if (is_fenced && asked)
+                jsonw_add_uint(row, "fenced", 1);
         if (reason && *reason) {
                 reason = reason_without_name(reason, s->id);
                 jsonw_add_string(row, "reason", reason);

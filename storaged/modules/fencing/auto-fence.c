@@ -355,13 +355,20 @@ static void note_own_fence(Core *c, const FencingState *fencing_state)
         json_object *fenced = fencing_state->fenced;
         const char *boot = fencing_state_get_text(fencing_state, c->node, "boot");
         const bool is_ending = fenced_is_automatic(fenced, c->node) && fenced_has_rebooted(fenced, c->node, boot);
+        AUTO(strlist_deinit) StrList before = c->fenced_storages;
 
         if (!fenced_has(fenced, c->node))
                 fencing_module_state(c)->returned_usec = 0;
-        strlist_deinit(&c->fenced_storages);
+        c->fenced_storages = STRLIST_INIT;
         for (size_t i = 0; !is_ending && c->config && i < c->config->n_storages; i++)
                 if (fenced_is_proven(fenced, c->node, c->config->storages[i]->id))
                         strlist_append(&c->fenced_storages, c->config->storages[i]->id);
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++) {
+                const char *id = c->config->storages[i]->id;
+
+                if (strlist_has(&before, id) != strlist_has(&c->fenced_storages, id))
+                        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_STATUS, .storage = id });
+        }
 }
 
 static int follow(Job *j, void *data, struct storaged_error *err)

@@ -35,6 +35,7 @@ static bool may_see(const EventStream *s, const Event *e)
 
         switch (e->type) {
         case EVENT_RESET:
+        case EVENT_GUEST: /* it names no guest */
                 return true;
         case EVENT_STORAGE:
         case EVENT_STATUS:
@@ -164,7 +165,7 @@ static int parse_types(const char *text, unsigned *ret, struct storaged_error *e
                         return error_set_param(err, -EINVAL, "types",
                                                MSG(UNKNOWN_EVENT_TYPE,
                                                    "unknown event type '%s': use storage, status, volume, task, "
-                                                   "lun, cluster, locks, health or alarm"),
+                                                   "lun, cluster, locks, health, alarm, guest or change"),
                                                names.items[i]);
                 types |= 1u << type;
         }

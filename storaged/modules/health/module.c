@@ -54,7 +54,7 @@ const Module health_module = {
                 "fencing", "guest", "guest-claim", "guest-control", "guest-domain", "ha", "ha-state", "members",
                 "move", "proxmox", "san"),
         .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &initiators_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &changes_background_task, &initiators_background_task),
         .records = health_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = health_doctor_checks,

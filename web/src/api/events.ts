@@ -1,24 +1,25 @@
 // Applies events to the cache in batches, so that a burst costs one rendering and one request for each path.
 import { createStore } from '../store';
-import { type EventType, isStale } from './invalidation';
+import { type Change, changeOf, type EventType, isStale } from './invalidation';
 import { queryClient, refresh } from './queries';
 import type { StorageStatus } from './types';
 
 const BATCH_MS = 200;
 const PROGRESS_MS = 1000;
 
-type EventData = Partial<Record<'storage' | 'type' | 'status' | 'action' | 'volid' | 'node', string>>;
+type EventData = Partial<
+  Record<'storage' | 'type' | 'status' | 'action' | 'volid' | 'node' | 'topic', string>
+>;
 
 /** Its subscribers see each event, without batching. */
 export const lastVolumeEvent = createStore<EventData>({});
 
-const changes = new Map<string, { type: EventType; storage?: string }>();
+const changes = new Map<string, { type: Change; storage?: string }>();
 const statuses = new Map<string, StorageStatus>();
 let isPausing = false;
 
 const keyOf = (row: StorageStatus) => `${row.node}/${row.storage}`;
-const noteChange = (type: EventType, storage?: string) =>
-  changes.set(`${type}/${storage}`, { type, storage });
+const noteChange = (type: Change, storage?: string) => changes.set(`${type}/${storage}`, { type, storage });
 
 function updated(row: StorageStatus): StorageStatus {
   const next = statuses.get(keyOf(row));
@@ -64,11 +65,12 @@ export function applyEvent(type: EventType, data: EventData) {
   }
   if (type === 'volume') lastVolumeEvent.set(data);
   if (type === 'status') statuses.set(keyOf(data as StorageStatus), data as StorageStatus);
-  noteChange(type, data.storage);
+  noteChange(changeOf(type, data.topic), data.storage);
   // No other event tells that a LUN's journal, a Ceph pool or the mark of a move has changed.
   if (type === 'task' && data.status === 'stopped') {
     if (data.type?.startsWith('lun')) noteChange('lun');
     if (['imgmove', 'drain', 'separate'].includes(data.type ?? '')) noteChange('volume');
+    if (data.type?.startsWith('qm')) noteChange('guest');
     if (data.type === 'drain') noteChange('alarm');
     if (data.type?.endsWith('fence')) noteChange('cluster');
     if (data.type?.startsWith('ceph')) noteChange('health');

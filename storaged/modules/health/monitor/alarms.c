@@ -16,15 +16,16 @@
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/health/module-state.h"
+#include "modules/health/monitor/changes.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
+#include "modules/health/monitor/fingerprint.h"
 #include "modules/health/monitor/history.h"
 #include "modules/health/monitor/ledger.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/record-kinds.h"
-#include "modules/san/lun/lun-watch.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
@@ -53,6 +54,11 @@ void alarms_deinit(Alarms *a)
         json_object_put(TAKE(a->shared));
         json_object_put(TAKE(a->local));
         json_object_put(TAKE(a->suspects));
+}
+
+bool alarms_are_open(const Alarms *a)
+{
+        return ledger_has_open(a->local) || ledger_has_open(a->shared);
 }
 
 json_object *alarms_to_json(const Monitor *m)
@@ -243,7 +249,7 @@ static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, s
 typedef struct Findings {
         Report report;               /* its `found` is set later, to `local` or `shared` */
         json_object *local, *shared; /* the problems for this node's list of alarms, and for the cluster's list */
-        bool is_quorate;
+        bool is_quorate, may_send;
         int n_left_out;
         json_object *suspects;
 } Findings;
@@ -334,6 +340,20 @@ static int make_report(Findings *f, Problems *list)
         return list->has_failed || !f->local || !f->shared ? -ENOMEM : 0;
 }
 
+/* Tells the listeners if a problem has begun or ended, or has another severity or advice. */
+static void announce_problems(Monitor *m, const Problems *list)
+{
+        uint64_t hash = 0;
+
+        PROBLEMS_EACH (p, list)
+                hash += fingerprint_add(
+                        fingerprint_add(fingerprint_add(FINGERPRINT_INIT + p->severity, p->code), p->object),
+                        p->remedy);
+        if (hash != m->alarms->problems)
+                changes_announce(m, CHANGE_PROBLEMS);
+        m->alarms->problems = hash;
+}
+
 /*
  * Runs the checks, and fills the zeroed `f`. A problem counts only once every periodic check has found it for the
  * duration of the configured delay.
@@ -343,9 +363,9 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_ALARMED };
         Monitor *m = health_module_state(list.core)->monitor;
 
-        job_lun_watch_read(j);
         read_forecasts(j, m);
         TRY(problems_find(&list, m->checks, err));
+        announce_problems(m, &list);
         if (make_report(f, &list) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         json_object_put(m->alarms->suspects);
@@ -358,6 +378,7 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
 typedef struct Update {
         Monitor *monitor;
         Report report;
+        bool may_send;
         json_object *outbox;
         int n_left_out;
 } Update;
@@ -372,7 +393,9 @@ static int merge_and_claim(json_object *ledger, void *data)
         u->n_left_out = u->outbox ? ledger_merge(ledger, &u->report) : -ENOMEM;
         if (u->n_left_out < 0)
                 return u->n_left_out;
-        return u->monitor->is_config_known ? ledger_claim(ledger, &u->report, &u->monitor->config, u->outbox) : 0;
+        if (!u->may_send || !u->monitor->is_config_known)
+                return 0;
+        return ledger_claim(ledger, &u->report, &u->monitor->config, u->outbox);
 }
 
 static int record_deliveries(json_object *ledger, void *data)
@@ -415,7 +438,9 @@ static void send_all(Job *j, json_object *outbox)
 
 static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_error *err)
 {
-        Update u = { .monitor = health_module_state(job_get_core(j))->monitor, .report = f->report };
+        Update u = { .monitor = health_module_state(job_get_core(j))->monitor,
+                     .report = f->report,
+                     .may_send = f->may_send };
         int r;
 
         u.report.found = is_local ? f->local : f->shared;
@@ -431,13 +456,14 @@ static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_err
         return r;
 }
 
-int job_alarms_update(Job *j, struct storaged_error *err)
+int job_alarms_update(Job *j, bool may_send, struct storaged_error *err)
 {
         AUTO(findings_deinit) Findings f = { 0 };
         Core *c = job_get_core(j);
         Alarms *a = health_module_state(c)->monitor->alarms;
         int r = run_checks(j, &f, err);
 
+        f.may_send = may_send;
         if (r >= 0)
                 r = update_ledger(j, &f, true, err);
         if (r < 0)

@@ -53,6 +53,11 @@ int delivery_init(Delivery *d, const char *worker_path)
                           worker_path);
 }
 
+bool delivery_has_failures(const Delivery *d)
+{
+        return d->failures && json_object_object_length(d->failures) > 0;
+}
+
 void delivery_deinit(Delivery *d)
 {
         free(TAKE(d->helper_path));

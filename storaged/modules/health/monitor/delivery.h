@@ -16,6 +16,8 @@ typedef struct Delivery {
 int delivery_init(Delivery *d, const char *worker_path);
 /* Frees the state. Call this after the jobs have ended. */
 void delivery_deinit(Delivery *d);
+/* Whether this node's last message to some target has failed. */
+bool delivery_has_failures(const Delivery *d);
 
 /*
  * Sends one notification. `event` is raised, repeated, acknowledged, ended or test. `alarm` is a row of GET

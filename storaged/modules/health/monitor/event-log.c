@@ -18,7 +18,7 @@
 const char *const event_type_names[N_EVENT_TYPES + 1] = {
         [EVENT_RESET] = "reset",   [EVENT_STORAGE] = "storage", [EVENT_STATUS] = "status",   [EVENT_VOLUME] = "volume",
         [EVENT_TASK] = "task",     [EVENT_LUN] = "lun",         [EVENT_CLUSTER] = "cluster", [EVENT_LOCKS] = "locks",
-        [EVENT_HEALTH] = "health", [EVENT_ALARM] = "alarm",
+        [EVENT_HEALTH] = "health", [EVENT_ALARM] = "alarm",     [EVENT_GUEST] = "guest",     [EVENT_CHANGE] = "change",
 };
 
 int event_type_from_name(const char *name)

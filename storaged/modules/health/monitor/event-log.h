@@ -23,6 +23,8 @@ typedef enum EventType {
         EVENT_LOCKS,
         EVENT_HEALTH,
         EVENT_ALARM,
+        EVENT_GUEST,
+        EVENT_CHANGE,
         N_EVENT_TYPES,
 } EventType;
 

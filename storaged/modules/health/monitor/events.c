@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Publishes this node's events. Events are generated only while a client or another node listens, so a daemon without
- * listeners does no work and runs no timer for them.
+ * Publishes this node's events. Events are generated only while a client or another node listens, so an idle daemon
+ * without listeners runs no timer for them.
  */
 #include "modules/health/monitor/events.h"
 
@@ -145,8 +145,13 @@ void events_reset(Monitor *m, const char *node, const char *reason)
 static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
 {
         Monitor *m = userdata;
+        const uint64_t n_ended =
+                task_store_count_ended(m->core->tasks, true) + task_store_count_ended(m->core->tasks, false);
 
         (void) source, (void) usec;
+        if (n_ended != m->events->n_ended)
+                m->events->on_task_end(m);
+        m->events->n_ended = n_ended;
         for (size_t i = 0; i < m->events->tasks.n; i++) {
                 AUTO_JSON *status = NULL;
 
@@ -166,10 +171,8 @@ static void on_task(void *userdata, const char *upid)
 {
         Monitor *m = userdata;
 
-        if (!m->events->log || strlist_has(&m->events->tasks, upid))
-                return;
-        if (strlist_adds(&m->events->tasks, upid) < 0)
-                events_add(m, EVENT_TASK, NULL, true);
+        if (m->events->log && !strlist_has(&m->events->tasks, upid))
+                strlist_append(&m->events->tasks, upid);
         timer_arm(m->core->event, &m->events->changes, CHANGES_USEC, on_changes, m);
 }
 
@@ -183,9 +186,10 @@ static void on_locks(void *userdata)
         timer_arm(m->core->event, &m->events->changes, CHANGES_USEC, on_changes, m);
 }
 
-void events_init(Monitor *m, void (*on_open)(Monitor *m))
+void events_init(Monitor *m, void (*on_open)(Monitor *m), void (*on_task_end)(Monitor *m))
 {
         m->events->on_open = on_open;
+        m->events->on_task_end = on_task_end;
         task_store_watch(m->core->tasks, on_task, m);
         cluster_locks_watch(m->core->locks, on_locks, m);
 }

@@ -16,7 +16,8 @@ typedef struct EventListener {
 
 typedef struct Events {
         EventLog *log; /* NULL while no listener or other node wants events */
-        void (*on_open)(Monitor *m);
+        void (*on_open)(Monitor *m), (*on_task_end)(Monitor *m);
+        uint64_t n_ended; /* the number of tasks that had ended when they were last counted */
         LIST_HEAD(, EventListener) listeners;
         unsigned n_listeners;
         uint64_t linger_usec; /* events are kept until this time, so that the last listener can reconnect */
@@ -26,8 +27,9 @@ typedef struct Events {
         sd_event_source *wake, *beat, *changes;
 } Events;
 
-/* Begins to watch tasks and locks. `on_open` is called whenever events begin to be kept. */
-void events_init(Monitor *m, void (*on_open)(Monitor *m));
+/* Begins to watch tasks and locks. `on_open` is called whenever events begin to be kept, and `on_task_end` soon after a
+ * task has ended. */
+void events_init(Monitor *m, void (*on_open)(Monitor *m), void (*on_task_end)(Monitor *m));
 /* Stops watching. Call this before tasks and locks are freed. */
 void events_deinit(Monitor *m);
 

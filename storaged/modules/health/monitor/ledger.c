@@ -51,6 +51,16 @@ bool ledger_is_open(json_object *ledger, const char *id)
         return is_open(json_get(ledger, id));
 }
 
+bool ledger_has_open(json_object *ledger)
+{
+        json_object_object_foreach (ledger, id, alarm) {
+                (void) id;
+                if (is_open(alarm))
+                        return true;
+        }
+        return false;
+}
+
 /* Adds the members of `from` that `keys` lists to `to`, by reference. `keys` ends with NULL. */
 static int copy_members(json_object *to, json_object *from, const char *const *keys)
 {

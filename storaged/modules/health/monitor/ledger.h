@@ -40,6 +40,7 @@ typedef struct Report {
 json_object *ledger_from_record(json_object *record);
 /* Returns whether the alarm `id` is open, which means that at least one node reports it. */
 bool ledger_is_open(json_object *ledger, const char *id);
+bool ledger_has_open(json_object *ledger);
 /* Appends the open alarms as GET /cluster/alarms shows them. */
 int ledger_list(json_object *ledger, json_object *rows);
 

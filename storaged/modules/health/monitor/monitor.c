@@ -23,6 +23,7 @@ static Monitor *monitor_new(void)
                 StorageWatch storages;
                 DeadHolders holders;
                 Events events;
+                Changes changes;
                 Relay relay;
                 History history;
                 Rounds rounds;
@@ -35,6 +36,7 @@ static Monitor *monitor_new(void)
         all->monitor = (Monitor) { .storages = &all->storages,
                                    .holders = &all->holders,
                                    .events = &all->events,
+                                   .changes = &all->changes,
                                    .relay = &all->relay,
                                    .history = &all->history,
                                    .rounds = &all->rounds,
@@ -60,7 +62,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, d
         TRY(notify_config_parse("", 0, &m->config));
         TRY(history_init(m));
         TRY(alarms_init(m));
-        events_init(m, rounds_request);
+        events_init(m, rounds_request, rounds_recheck);
         storage_watch_sync(m);
         relay_resume(m);
         dead_holders_request(m);
@@ -78,6 +80,7 @@ void monitor_close(Core *c)
         history_deinit(m);
         alarms_deinit(m->alarms);
         relay_deinit(m->relay);
+        changes_deinit(m->changes);
         events_deinit(m);
         dead_holders_deinit(m->holders);
         json_object_put(m->lun_fingerprints);
@@ -121,8 +124,10 @@ static void on_file(Monitor *m, const char *name)
                 rounds_request(m);
         if (str_eq(name, NOTIFY_FILE) || str_eq(name, FENCES_FILE))
                 rounds_request(m);
-        if (str_eq(name, ALARMS_FILE))
+        if (str_eq(name, ALARMS_FILE)) {
                 alarms_request_reading(m);
+                rounds_recheck(m); /* another node may have found that a shared problem is gone */
+        }
         /* `name` is NULL if any file may have changed, as with pmxcfs. Once rounds run, the next one reads both files.
          */
         if (!name && rounds_are_held_back(m))
@@ -157,6 +162,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
         switch (e->trigger) {
         case WAKE_ON_CONFIG:
                 storage_watch_sync(m);
+                rounds_recheck(m);
                 break;
         case WAKE_ON_MEMBERS:
                 on_members(m);
@@ -172,6 +178,8 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 break;
         case WAKE_ON_LUNS:
                 on_luns(m, json_get(e->inventory, "luns"));
+                if (e->inventory)
+                        rounds_recheck(m);
                 break;
         default:
                 break;

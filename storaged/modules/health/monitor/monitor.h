@@ -3,6 +3,7 @@
 /* Starts and stops monitoring (events, history, metrics and alarms), and passes the daemon's events on to it. */
 #include "core/job/background-task.h"
 #include "modules/health/monitor/alarms.h"
+#include "modules/health/monitor/changes.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/history.h"

@@ -4,6 +4,9 @@
  * status, requests the inspections that are due, and evaluates the alarms. The first round comes one interval after the
  * daemon's start, unless somebody asks for it earlier, so that it does not delay the guests that start after a boot.
  *
+ * Between two rounds, a change leads to a recheck, which only evaluates the alarms. It runs in the same background
+ * task, so that no notification is sent twice.
+ *
  * An inspection makes the expensive queries: it runs a storage's health checks, and counts its volumes. It queries one
  * storage at a time, so that a thousand storages need only one worker process. It runs as a separate background task,
  * so that a slow storage delays no alarm about the others. Only active storages are inspected, and no storage is
@@ -20,18 +23,23 @@
 #include "core/storage/storage.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/alarms.h"
+#include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/notify-file.h"
+#include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/reason.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/san/lun/lun-watch.h"
 #include "wire/json-rows.h"
 
 /* How long a periodic check waits for the storages' answers. This is longer than the timeout of a status call. */
 #define PATIENCE_USEC (4 * USEC_PER_SEC)
 #define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
 #define DELAY_USEC (200 * USEC_PER_MSEC)
+#define RECHECK_USEC (800 * USEC_PER_MSEC) /* limits the cost of a long series of changes */
+#define FULL_POLL_USEC (2 * USEC_PER_SEC)
 /*
  * The timeout of a storage query. It is as long as for a user's request, because exceeding it marks the storage as
  * unresponsive.
@@ -381,22 +389,59 @@ static void on_refreshed(void *userdata)
         note_answer(c);
 }
 
-/* Refreshes each storage's status. An unresponsive storage is left to its own timer. */
+/* An unresponsive storage is left to its own timer. */
+static void refresh_storage(Monitor *m, const StorageConfig *s)
+{
+        if (storage_get_status(m->core, s)->state == STORAGE_UNRESPONSIVE)
+                return;
+        m->rounds->n_refreshing++;
+        storage_refresh(m->core, s, on_refreshed, m->core);
+}
+
 static void refresh_storages(Monitor *m)
 {
-        Core *c = m->core;
-
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                if (storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE)
-                        continue;
-                m->rounds->n_refreshing++;
-                storage_refresh(c, c->config->storages[i], on_refreshed, c);
-        }
+        for (size_t i = 0; i < m->core->config->n_storages; i++)
+                refresh_storage(m, m->core->config->storages[i]);
 }
+
+/*
+ * Asks the nearly full storages again, because another node or program may have freed space. A new status leads to a
+ * recheck. This repeats for as long as somebody follows the events.
+ */
+static int poll_full_storages(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Monitor *m = health_module_state(c)->monitor;
+        bool is_any_full = false;
+
+        (void) data, (void) err;
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                if (!storage_is_nearly_full(c, c->config->storages[i]))
+                        continue;
+                is_any_full = true;
+                if (!storage_is_busy(c, c->config->storages[i]->id))
+                        refresh_storage(m, c->config->storages[i]);
+        }
+        return is_any_full && m->events->log ? BACKGROUND_E_AGAIN : 0;
+}
+
+static const BackgroundTask full_poll_background_task = { "poll", "full storages", .run = poll_full_storages,
+                                                          .retry_first_usec = FULL_POLL_USEC,
+                                                          .retry_max_usec = FULL_POLL_USEC };
 
 bool rounds_are_held_back(const Monitor *m)
 {
         return !m->rounds->were_requested && now_usec() - m->start_usec < m->config.interval_s * USEC_PER_SEC;
+}
+
+static int recheck(Job *j, Monitor *m, struct storaged_error *err)
+{
+        if (rounds_are_held_back(m))
+                return 0;
+        background_task_schedule(m->core, &full_poll_background_task, 0);
+        job_alarms_read(j);
+        /* A target that fails would delay each recheck, so its notifications wait for a round. */
+        return job_alarms_update(j, !delivery_has_failures(m->delivery), err);
 }
 
 static int round_run(Job *j, void *data, struct storaged_error *err)
@@ -404,6 +449,9 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         Monitor *m = health_module_state(job_get_core(j))->monitor;
 
         (void) data;
+        if (now_usec() < m->rounds->next_usec)
+                return recheck(j, m, err);
+        m->rounds->next_usec = UINT64_MAX;   /* until plan_next_round(), unless somebody asks for another round */
         (void) job_notify_file_read(j, err); /* after a failure, the last configuration stays in force */
         job_alarms_read(j);
         if (rounds_are_held_back(m))
@@ -414,7 +462,10 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         request_due_inspections(m);
         background_task_begin(m->core, &inspection_background_task);
         TRY(wait_for_answers(j, m, err));
-        return job_alarms_update(j, err);
+        job_lun_watch_read(j);
+        if (m->events->log)
+                background_task_schedule(m->core, &full_poll_background_task, FULL_POLL_USEC);
+        return job_alarms_update(j, true, err);
 }
 
 /*
@@ -423,15 +474,30 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
 static void plan_next_round(Core *c)
 {
         const Monitor *m = health_module_state(c)->monitor;
-        uint64_t interval = m->config.interval_s * USEC_PER_SEC;
+        const uint64_t interval = m->config.interval_s * USEC_PER_SEC, now = now_usec();
+        Rounds *rounds = m->rounds;
 
-        background_task_schedule(c, &round_background_task, interval - (now_usec() - m->start_usec) % interval);
+        if (rounds->next_usec == UINT64_MAX)
+                rounds->next_usec = now + interval - (now - m->start_usec) % interval;
+        background_task_schedule(c, &round_background_task, rounds->next_usec > now ? rounds->next_usec - now : 0);
 }
 
 static const BackgroundTask round_background_task = { "monitor", .run = round_run, .on_done = plan_next_round };
 
+bool rounds_are_followed(const Monitor *m)
+{
+        return m->events->log || alarms_are_open(m->alarms);
+}
+
+void rounds_recheck(Monitor *m)
+{
+        if (rounds_are_followed(m))
+                background_task_schedule(m->core, &round_background_task, RECHECK_USEC);
+}
+
 void rounds_wake(Monitor *m)
 {
+        m->rounds->next_usec = 0;
         background_task_schedule(m->core, &round_background_task, 0);
 }
 
@@ -444,6 +510,7 @@ void rounds_request(Monitor *m)
 void rounds_begin(Monitor *m)
 {
         m->rounds->were_requested = true;
+        m->rounds->next_usec = 0;
         background_task_begin(m->core, &round_background_task);
 }
 

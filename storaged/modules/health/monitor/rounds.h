@@ -7,6 +7,7 @@ typedef struct Monitor Monitor;
 
 typedef struct Rounds {
         uint64_t begun_usec; /* when the last periodic check began */
+        uint64_t next_usec;  /* when the next one is due; 0 if it is due now */
         unsigned n_refreshing;
         struct JobCall *call;  /* set while a periodic check waits for the storages */
         uint64_t scraped_usec; /* until then the metrics count as being in use */
@@ -23,6 +24,15 @@ void rounds_wake(Monitor *m);
 void rounds_request(Monitor *m);
 /* Like rounds_request(), but starts at once, or right after the checks that are running now. */
 void rounds_begin(Monitor *m);
+
+/* Whether a change of this node's problems matters at once, because an alarm is open, or somebody follows the events.
+ */
+bool rounds_are_followed(const Monitor *m);
+/*
+ * Has the problems checked again within a second, if rounds_are_followed(). Unlike a round, this waits for no storage.
+ * Call it after any change that may begin or end a problem.
+ */
+void rounds_recheck(Monitor *m);
 
 /* Schedules the storage's inspection: its health checks, and the count of its volumes. */
 void rounds_request_inspection(Monitor *m, const char *id);

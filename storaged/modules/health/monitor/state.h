@@ -24,6 +24,7 @@ typedef struct Monitor {
         struct LunWatch *luns;         /* the last known state of each LUN, borrowed from the module `san` */
         struct DeadHolders *holders;   /* the leases of offline nodes (holders.h) */
         struct Events *events;         /* the event log and its listeners (events.h) */
+        struct Changes *changes;       /* the changes that wait to be announced (changes.h) */
         struct Relay *relay;           /* the exchange of events with other nodes (relay.h) */
         struct History *history;       /* the storages' usage over time (history.h) */
         struct Rounds *rounds;         /* the periodic checks (rounds.h) */

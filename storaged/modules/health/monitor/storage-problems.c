@@ -237,6 +237,8 @@ static void check_failure(Problems *list, const StorageConfig *s, const char *ca
                 problem_undecided(list, alarms[i], s->id);
         if (!s->broken && status->state == STORAGE_UNKNOWN)
                 return;
+        if (!s->broken && strlist_has(&list->core->fenced_storages, s->id)) /* the fence is the problem */
+                return;
         p.alarm.text = problem_text(
                 list, PUBLIC_MSG(ALARM_UNUSABLE, "storage '%s' can't be used on node '%s': %s", storage, node, reason),
                 s->id, node, reason);

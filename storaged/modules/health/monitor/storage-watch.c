@@ -81,6 +81,7 @@ static void publish_status(Monitor *m, const StorageConfig *s)
 
         if (m->events->log && status_add_row(&b, m->core, s) >= 0)
                 events_publish(m, EVENT_STATUS, &b);
+        rounds_recheck(m);
 }
 
 void storage_watch_announce(Monitor *m, const char *id)
@@ -307,6 +308,7 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (now->state == STORAGE_ACTIVE)
                 history_record(m, w, now->total_bytes, now->used_bytes, now->latency_usec);
         state = fingerprint_add(FINGERPRINT_INIT + now->state, now->reason);
+        state += strlist_has(&m->core->fenced_storages, id);
         /* Inspect again when the state or its reason changes, because Ceph names its health checks in the reason. */
         if (state != w->state)
                 rounds_note_new_state(m, id);
@@ -351,7 +353,7 @@ void storage_watch_touch(Monitor *m, const char *id)
         if (!w)
                 return;
         w->inspected_usec = 0;
-        if (!m->events->log)
+        if (!rounds_are_followed(m))
                 return;
         w->is_touched = true;
         timer_arm(m->core->event, &m->storages->timer, TOUCH_DELAY_USEC, on_touched, m);
