@@ -32,6 +32,11 @@ bool fenced_has(json_object *nodes, const char *node)
         return state && !str_eq(state, "separated");
 }
 
+bool fenced_is_detached(json_object *nodes, const char *node)
+{
+        return json_get(nodes, node) && !fenced_has(nodes, node);
+}
+
 json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage)
 {
         return json_get(json_get(json_get(nodes, node), "storages"), storage);

@@ -28,6 +28,8 @@ int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 int job_fenced_read(Job *j, json_object **ret, struct storaged_error *err);
 /* Whether `pvesm fence` was run for the node, with whatever result. */
 bool fenced_has(json_object *nodes, const char *node);
+/* Whether a separation has cut the node off a storage. That is no fence. */
+bool fenced_is_detached(json_object *nodes, const char *node);
 /*
  * Returns the JSON object that describes how the node is fenced on one storage, or NULL. The object is borrowed from
  * `nodes`.

@@ -98,3 +98,13 @@ int job_lun_test_check_none(Job *j, const char *wwid, struct storaged_error *err
                                                "run `pvesm lun test %s --abort`"),
                          wwid, t.step, t.node, wwid);
 }
+
+int job_lun_test_list_luns(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList tests = { 0 };
+
+        TRY(job_record_list(j, &lun_test_record_kind, &tests, err));
+        VEC_EACH (test, &tests)
+                strlist_append(ret, test->name);
+        return 0;
+}

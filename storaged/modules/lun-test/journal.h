@@ -49,3 +49,5 @@ int job_lun_test_load(Job *j, const char *wwid, LunTest *ret, struct storaged_er
 int job_lun_test_save(Job *j, LunTest *t, const char *step, struct storaged_error *err);
 /* The hook check_lun_not_tested. */
 int job_lun_test_check_none(Job *j, const char *wwid, struct storaged_error *err);
+/* The hook list_tested_luns. */
+int job_lun_test_list_luns(Job *j, StrList *ret, struct storaged_error *err);

@@ -138,6 +138,19 @@ static int compare_node(json_object *row, const NodeAnswer *a, int64_t most)
         return r;
 }
 
+/* A detached node and the rest of the cluster have no LUN in common, and that is on purpose. */
+static bool is_absent_on_purpose(json_object *views, const NodeAnswer *answers, size_t n, const NodeAnswer *a)
+{
+        if (!a->data || json_get(views, a->node))
+                return false;
+        if (json_get(a->data, "detached"))
+                return true;
+        for (size_t i = 0; i < n; i++)
+                if (json_get(views, answers[i].node) && !json_get(answers[i].data, "detached"))
+                        return false;
+        return true;
+}
+
 static int compare(json_object *row, const NodeAnswer *answers, size_t n)
 {
         json_object *nodes = json_get(row, "nodes"), *first = NULL;
@@ -149,7 +162,9 @@ static int compare(json_object *row, const NodeAnswer *answers, size_t n)
                 first = first ? first : lun;
         }
         for (size_t i = 0; r >= 0 && i < n; i++)
-                if (is_shared(first) || json_get(nodes, answers[i].node))
+                if (is_absent_on_purpose(nodes, answers, n, &answers[i]))
+                        r = json_push_unique(json_ensure(row, "absent", json_object_new_array), answers[i].node);
+                else if (is_shared(first) || json_get(nodes, answers[i].node))
                         r = compare_node(row, &answers[i], most);
         if (r >= 0 && most == 1 && is_shared(first))
                 r = json_add_string(row, "remark",
@@ -344,4 +359,13 @@ void luns_drop_nodes(json_object *matrix, const StrList *names)
         for (size_t i = json_count_rows(nodes); i-- > 0;)
                 if (strlist_has(names, json_get_string(json_get_row(nodes, i), "node") ?: ""))
                         (void) json_object_array_del_idx(nodes, i, 1);
+}
+
+void job_luns_reread(Job *j)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the list of LUNs shows the nodes that don't answer */
+        AUTO(answers_deinit) Answers answers = { 0 };
+
+        (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/luns?fresh=1&summary=ports" }, &answers,
+                       &ignored);
 }

@@ -19,6 +19,8 @@ json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid);
 int job_list_absent(Job *j, StrList *ret, struct storaged_error *err);
 /* Removes such nodes from an answer of job_luns(). */
 void luns_drop_nodes(json_object *matrix, const StrList *names);
+/* Has all nodes read the content of their LUNs again. The kernel reports a write only on the node that has made it. */
+void job_luns_reread(Job *j);
 
 /* --- lun-merge.c */
 
@@ -26,6 +28,8 @@ void luns_drop_nodes(json_object *matrix, const StrList *names);
 typedef struct LunFilter {
         const char *wwid, *transport;
         void (*trim)(json_object *row);
+        const StrList *detached; /* the nodes that a separation has cut off, and that need not share the others' LUNs */
+        const StrList *tested;   /* the WWIDs of the LUNs that an array test uses */
 } LunFilter;
 
 /* Writes the two members of luns_merge(), with little memory. An inventory may also be a string with its JSON text. */

@@ -5,6 +5,7 @@
 #include "base/message.h"
 #include "base/vec.h"
 #include "modules/san/lun/lun-cluster.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 
@@ -125,6 +126,8 @@ static int write_lun(Merge *m, size_t *next, const LunFilter *f, StrBuf *to)
         merged = luns_merge(m->heads.items, m->heads.n, f->wwid);
         row = json_get_row(json_get(merged, "luns"), 0);
         if (row && (!f->transport || str_eq(json_get_string(row, "transport"), f->transport))) {
+                if (f->tested && strlist_has(f->tested, json_get_string(row, "wwid")))
+                        JSON_SET(row, J_BOOL01("tested", true));
                 if (f->trim)
                         f->trim(row);
                 jsonw_tree(to, row);
@@ -140,6 +143,9 @@ int luns_merge_text(const NodeAnswer *answers, size_t n, const LunFilter *f, Str
 
         if (!without_luns)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        for (const NodeAnswer *head = m.heads.items; f->detached && head < m.heads.items + n; head++)
+                if (head->data && strlist_has(f->detached, head->node))
+                        JSON_SET(head->data, J_BOOL01("detached", true));
         jsonw_key(to, "nodes");
         jsonw_tree(to, json_get(without_luns, "nodes"));
         jsonw_key(to, "luns");

@@ -2,9 +2,13 @@
 /* Builds an overview of the SAN from the summaries that each node makes of its own LUNs. */
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/guard.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "core/job/job.h"
+#include "core/module.h"
+#include "core/nodes/fenced.h"
 #include "modules/san/lun/lun-cluster.h"
 #include "modules/san/lun/lun-journal.h"
 #include "modules/san/lun/lun-summary.h"
@@ -87,15 +91,33 @@ static json_object *ports_to_json(const Answers *answers)
         return TAKE(rows);
 }
 
+/* Reads the records that explain a LUN's use. The LUNs must be shown even if the cluster directory fails. */
+static void read_purposes(Job *j, StrList *detached, StrList *tested)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *fenced = NULL;
+
+        if (guard_is_slow() || job_fenced_read(j, &fenced, &ignored) < 0)
+                return;
+        json_object_object_foreach (fenced, node, entry)
+                if (entry && fenced_is_detached(fenced, node))
+                        strlist_append(detached, node);
+        (void) MODULES_CHECK(list_tested_luns, j, tested, &ignored);
+}
+
 int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary, StrBuf *to,
                   struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *removals = json_object_new_array();
         Glance g = { flags, true };
-        LunFilter filter = { .transport = transport, .trim = is_summary ? trim_cells : NULL };
+        AUTO(strlist_deinit) StrList detached = STRLIST_INIT, tested = STRLIST_INIT;
+        LunFilter filter = {
+                .transport = transport, .trim = is_summary ? trim_cells : NULL, .detached = &detached, .tested = &tested
+        };
         int r = is_summary ? gather(j, &g, &answers, err) : ask(j, &g, "", &answers, err);
 
+        read_purposes(j, &detached, &tested);
         jsonw_object_begin(to);
         if (r >= 0)
                 r = luns_merge_text(answers.items, answers.n, &filter, to, err);

@@ -2,6 +2,7 @@
 /* Scans for new LUNs on all nodes at once. If a node fails, the others' results still count. */
 #include <inttypes.h>
 
+#include "modules/san/lun/lun-cluster.h"
 #include "modules/san/lun/lun-job.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
@@ -55,6 +56,8 @@ static int scan_run(Job *j, LunJob *l, json_object **ret, struct storaged_error 
                 (void) json_add(*ret, answer->node, json_object_get(answer->data));
         }
         remove_held(j, l, &answers);
+        if (r >= 0)
+                job_luns_reread(j);
         return r;
 }
 

@@ -862,6 +862,8 @@ static int vg_run(Job *j, Vg *v, struct storaged_error *err)
                 r = works[v->work].run(j, v, err);
         if (v->wwid)
                 luns_touch(v->core, "");
+        if (r >= 0 && (v->wwid || v->work == VG_DESTROY))
+                job_luns_reread(j);
         return r;
 }
 

@@ -47,6 +47,7 @@ export const storageId = (draft: Draft) => draft.storage ?? draft.vgname;
 export function refusalOf(lun: Lun): string | undefined {
   if (lun.storages?.length) return sanText('inUse', { storages: list(lun.storages) });
   if (lun.held) return sanText('held');
+  if (lun.tested) return t('waitForTest');
   if (lun.vg) return t('hasGroup');
   return hasData(lun) && !lun.signature ? t('unreadable') : undefined;
 }

@@ -91,7 +91,7 @@ export function Questions({ san, draft, change, onStart }: Props) {
           {step === 'storage' && <StorageStep draft={draft} change={change} />}
           {step === 'check' && <CheckStep check={check} />}
         </ApiForm>
-        {step === 'check' && lun && isFree(lun) && (
+        {step === 'check' && lun && (isFree(lun) || !!lun.tested) && (
           <ArrayTest lun={lun} nodes={draft.nodes} isBrief onChange={check.again} />
         )}
       </div>

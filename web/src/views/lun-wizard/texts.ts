@@ -54,6 +54,12 @@ export const t = catalogue({
     '使用它将擦除这些数据',
     'Використання зітре ці дані',
   ],
+  waitForTest: [
+    'Wait for the end of the test, or abort it.',
+    'Warten Sie das Ende des Tests ab, oder brechen Sie ihn ab.',
+    '请等待测试结束，或中止测试。',
+    'Дочекайтеся кінця тесту або перервіть його.',
+  ],
   hasGroup: [
     'Add its volume group as an LVM storage instead',
     'Fügen Sie stattdessen ihre Volume-Gruppe als LVM-Speicher hinzu',

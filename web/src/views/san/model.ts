@@ -34,10 +34,12 @@ export const mostPaths = (lun: Lun) => Math.max(0, ...Object.values(lun.nodes).m
 
 export const largestSize = (lun: Lun) => Math.max(0, ...Object.values(lun.nodes).map((view) => view.size));
 
-export const isFree = (lun: Lun) => lun.content === 'none' && !lun.storages?.length && !lun.held;
+export const isFree = (lun: Lun) =>
+  lun.content === 'none' && !lun.storages?.length && !lun.held && !lun.tested;
 
 /** A LUN that nothing uses yet. Multipath maps it only once it is allowed, which its setup does. */
-const isNew = (lun: Lun) => isFree(lun) && Object.values(lun.nodes).every(({ state }) => state === 'nomap');
+const isNew = (lun: Lun) =>
+  (isFree(lun) || !!lun.tested) && Object.values(lun.nodes).every(({ state }) => state === 'nomap');
 
 export const isBad = (state: State) => state === 'warning' || state === 'gone';
 
@@ -55,7 +57,8 @@ export function cellsOf(lun: Lun, nodes: SanNode[]): Cell[] {
   const goodState = isNew(lun) ? 'nomap' : 'ok';
   return nodes.map(({ node, online }) => {
     const view = lun.nodes[node];
-    if (!view) return { node, state: online ? 'gone' : 'off', up: 0, expected };
+    if (!view)
+      return { node, state: online && !lun.absent?.includes(node) ? 'gone' : 'off', up: 0, expected };
     const isUnusable = view.n_active === 0 || (view.state === 'nomap' && view.state !== goodState);
     const isWhole = view.state === goodState && view.n_active === expected && view.size === size;
     return { node, state: isUnusable ? 'gone' : isWhole ? 'ok' : 'warning', up: view.n_active, expected };

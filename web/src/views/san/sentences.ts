@@ -28,8 +28,9 @@ export function tellCause({ kind, nodes, luns, ports, isOutage, view }: Cause): 
   return { title: causeText(isLink ? 'lostPaths' : kind, values), advice: advice.join(' ') };
 }
 
-export function tellContent({ held, vg, content, signature, label }: Lun): string {
+export function tellContent({ held, tested, vg, content, signature, label }: Lun): string {
   if (held) return t('held');
+  if (tested) return t('tested');
   if (vg) return t('vg', { vg });
   if (content === 'none') return t('empty');
   if (content === 'partitions') return t('partitions');
@@ -39,6 +40,7 @@ export function tellContent({ held, vg, content, signature, label }: Lun): strin
 
 export function tellCell(lun: Lun, { node, state, up, expected }: Cell, form: 'of' | 'pathsOf'): string {
   const view = lun.nodes[node];
+  if (lun.absent?.includes(node)) return t('detached');
   if (!view) return t(state === 'off' ? 'unknown' : 'notSeen');
   if (state === 'ok' && expected === 1) return t('onePath');
   return view.state === 'nomap' && state !== 'ok' ? t('noMap') : t(form, { n: up, all: expected });

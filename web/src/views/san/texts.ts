@@ -96,6 +96,13 @@ export const t = catalogue({
   ],
   partitions: ['Partitions', 'Partitionen', '分区', 'Розділи'],
   unread: ['Content not known', 'Inhalt unbekannt', '内容未知', 'Вміст невідомий'],
+  tested: [
+    'In use by an array test',
+    'Von einem Array-Test belegt',
+    '正被阵列测试使用',
+    'Зайнятий тестом масиву',
+  ],
+  detached: ['detached', 'abgekoppelt', '已断开', 'від’єднано'],
   held: ['Being removed', 'Wird entfernt', '正在移除', 'Вилучається'],
 
   pathUp: ['path is up', 'Pfad aktiv', '路径正常', 'шлях працює'],
