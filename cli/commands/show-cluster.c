@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "wire/json-rows.h"
 #include "wire/json.h"
 
 #define N(a) (sizeof(a) / sizeof((a)[0]))
@@ -68,6 +69,24 @@ void show_nodes(Cli *c, json_object *data)
                 { .title = "CPUs", .key = "maxcpu", .is_right = true, .fits_title = true },
                 { .title = "Memory", .key = "maxmem", .is_right = true, .fits_title = true, .is_bytes = true },
                 { .title = "Used", .key = "mem", .is_right = true, .fits_title = true, .is_bytes = true },
+        };
+
+        (void) c;
+        table(columns, N(columns), data);
+}
+
+static const char *cell_first_problem(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        return json_get_string(json_get_row(json_get(row, "problems"), 0), "summary") ?: "-";
+}
+
+void show_node_states(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { .title = "Node", .key = "node", .fits_title = true },
+                { .title = "State", .key = "state", .fits_title = true },
+                { .title = "Problem", .cell = cell_first_problem },
         };
 
         (void) c;

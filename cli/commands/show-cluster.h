@@ -9,3 +9,4 @@ void show_upgrade_check(Cli *c, json_object *data);
 /* True for a warning or an error. */
 bool finding_is_problem(json_object *row);
 void show_nodes(Cli *c, json_object *data);
+void show_node_states(Cli *c, json_object *data);

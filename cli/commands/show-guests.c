@@ -10,7 +10,11 @@
 
 static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
+        const char *status = json_get_string(row, "status"); /* only the cluster's list has it */
+
         (void) buf;
+        if (status && !str_eq(status, "paused")) /* QEMU's state says why a guest is paused */
+                return status;
         if (json_get_string(row, "state"))
                 return json_get_string(row, "state");
         return json_get_bool(row, "running", false) ? "running" : "stopped";
@@ -67,49 +71,31 @@ static int list_guests_of_node(Cli *c)
         return 0;
 }
 
-/*
- * Appends the guests that the API returns for `path` to `guests`. If `state` is not NULL, it replaces each guest's
- * state. Returns 0 or an exit code.
- */
-static int append_guests(Cli *c, const char *path, const char *state, json_object *guests)
-{
-        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
-        int r = cli_call(c, "GET", path, NULL, &answer);
-
-        if (r != 0)
-                return r;
-        JSON_EACH (guest, answer.data)
-                if (json_add_string(guest, "state", state) < 0 || json_push(guests, json_object_get(guest)) < 0)
-                        return cli_oom();
-        return 0;
-}
-
 /* Lists the guests of all nodes. If a node does not answer, the other guests are still shown, and the command fails. */
 static int list_guests_of_cluster(Cli *c)
 {
-        AUTO(answer_deinit) Answer nodes = ANSWER_INIT;
-        AUTO_JSON *guests = json_object_new_array();
-        int r = cli_call(c, "GET", "/nodes", NULL, &nodes);
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        int r = cli_call(c, "GET", "/cluster/guests?thorough=1", NULL, &answer);
 
         if (r != 0)
                 return r;
-        JSON_EACH (node, nodes.data) {
-                AUTO(freep) char *path = NULL;
+        JSON_EACH (row, json_get(answer.data, "unasked")) {
+                const char *node = json_get_string(row, "node");
+                const bool is_online = json_get_bool(row, "online", false);
+                AUTO(freep) char *line = NULL;
 
-                if (!str_eq(json_get_string(node, "status"), "online")) {
-                        (void) fprintf(stderr, "warning: node %s is offline, so the list has only its libvirt guests\n",
-                                       json_get_string(node, "node"));
-                        continue;
-                }
-                path = xasprintf("/nodes/%s/guests", json_get_string(node, "node"));
-                if (append_guests(c, path, NULL, guests) != 0)
+                if (is_online) {
+                        line = xasprintf("node %s can't list its guests: %s\n", node,
+                                         json_get_string(row, "reason") ?: "?");
                         r = CLI_FAILED;
+                } else {
+                        line = xasprintf(
+                                "warning: node %s is offline, so its guests are listed from the cluster's records\n",
+                                node);
+                }
+                output_text(stderr, line);
         }
-        if (append_guests(c, "/cluster/guests/stranded", "unknown", guests) != 0)
-                r = CLI_FAILED;
-        if (cli_show(c, guests) != 0)
-                return CLI_FAILED;
-        return r;
+        return cli_show(c, json_get(answer.data, "guests")) != 0 ? CLI_FAILED : r;
 }
 
 int run_guest_list(Cli *c)

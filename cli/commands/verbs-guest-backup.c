@@ -41,6 +41,17 @@ static const char *cell_newest(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return format_time(row, "newest", buf);
 }
 
+static void warn_of_failure(json_object *job)
+{
+        JSON_EACH (problem, json_get(job, "problems")) {
+                AUTO(freep)
+                char *line = xasprintf("warning: the job '%s' is failing: %s\n", json_get_string(job, "id"),
+                                       json_get_string(problem, "summary"));
+
+                output_text(stderr, line);
+        }
+}
+
 static void show_jobs(Cli *c, json_object *data)
 {
         static const Column columns[] = {
@@ -53,6 +64,9 @@ static void show_jobs(Cli *c, json_object *data)
 
         (void) c;
         output_array(columns, ELEMENTSOF(columns), data);
+        JSON_EACH (job, data)
+                if (str_eq(json_get_string(job, "state"), "failing"))
+                        warn_of_failure(job);
         JSON_EACH (job, data)
                 JSON_EACH (warning, json_get(job, "warnings")) {
                         AUTO(freep)

@@ -616,12 +616,26 @@ bool disk_ref_is_own(const DiskRef *n)
         return n->is_drive || n->is_written || n->role == DISK_REF_UNUSED || n->role == DISK_REF_MEMORY;
 }
 
-static int add_views(const DiskRef *n, json_object *row, json_object *o)
+/*
+ * While a running guest gets a snapshot, one of its two definitions has the snapshot's file in the drive, and the other
+ * one has the volume. That is still one drive.
+ */
+static bool is_passing_layer(const Guest *g, const DiskRef *n)
+{
+        if (!disk_ref_is_snapshot_as_drive(n))
+                return false;
+        GUEST_EACH_DISK_REF (other, g)
+                if (disk_ref_is_drive(other) && !disk_ref_is_snapshot_as_drive(other) && str_eq(other->slot, n->slot))
+                        return true;
+        return false;
+}
+
+static int add_views(const Guest *g, const DiskRef *n, json_object *row, json_object *o)
 {
         json_object *volumes = json_get(o, "volumes"), *open = json_get(o, "open");
         bool is_listed = false;
 
-        if (disk_ref_is_drive(n))
+        if (disk_ref_is_drive(n) && !is_passing_layer(g, n))
                 TRY(json_push(json_get(o, "disks"), json_object_get(row)));
         if (!n->volid || !disk_ref_is_own(n))
                 return 0;
@@ -650,7 +664,7 @@ json_object *guest_to_json(const Guest *g)
         for (size_t i = 0; i < g->disk_refs.n; i++) {
                 json_object *row = disk_ref_to_json(g, &g->disk_refs.items[i]);
 
-                if (!row || json_push(disk_refs, row) < 0 || add_views(&g->disk_refs.items[i], row, o) < 0)
+                if (!row || json_push(disk_refs, row) < 0 || add_views(g, &g->disk_refs.items[i], row, o) < 0)
                         return NULL;
         }
         return TAKE(o);

@@ -1,7 +1,16 @@
 // See tests/web/test_datacenter.py. The last test switches nodes off.
 import type { Page } from 'playwright-core';
 import { exampleSan } from '../src/views/san/example';
-import { checkAccessibility, checkThemes, checkView, control, expect, logIn, test } from './harness';
+import {
+  checkAccessibility,
+  checkLooks,
+  checkThemes,
+  checkView,
+  control,
+  expect,
+  logIn,
+  test,
+} from './harness';
 import { choose, press } from './keyboard';
 import { button, gone, link, problems, reach, region, rowWith, see } from './locate';
 import { frameTimes, median, startCpuClock } from './measure';
@@ -54,9 +63,13 @@ test('the first page has the lost paths, and the counts follow it', async ({ pag
   await page.goto('/storage');
   await see(rowWith(page, 'vm'), 'all 3');
   await control('set_fabric', 2, false);
-  await see(problems(page), 'n2 has lost paths to 2 LUNs');
+  await see(problems(page), /so it is not the array: check n2's cable/);
   for (const view of ['Storage', 'SAN']) await link(page, new RegExp(`^${view}.*attention: ?1$`)).waitFor();
-  await control('set_fabric', 2, true);
+  for (const node of [1, 3]) await control('set_fabric', node, false);
+  await see(problems(page), 'Array ports 10.77.2.201:3260 and 10.77.2.202:3260 do not answer any node');
+  await expect.poll(() => problems(page).getByRole('listitem').count()).toBe(1);
+  await checkLooks(page, 'one-cause');
+  for (const node of [1, 2, 3]) await control('set_fabric', node, true);
   await gone(problems(page));
 });
 

@@ -4,7 +4,7 @@ import { afterAll, test as base, beforeAll, expect } from 'vitest';
 import { setting } from './control';
 
 export { control } from './control';
-export { checkAccessibility, checkThemes, checkView } from './view';
+export { checkAccessibility, checkLooks, checkThemes, checkView } from './view';
 export { expect };
 
 let browser: Browser;

@@ -1,7 +1,7 @@
 // Tests the array from the LUN wizard and from a LUN's page. See tests/lab/scenarios/lab_web_array_test.py.
-import { checkThemes, control, expect, test } from './harness';
+import { checkLooks, checkThemes, control, expect, test } from './harness';
 import { press, type } from './keyboard';
-import { button, field, gone, region, row, rowWith, see } from './locate';
+import { button, field, gone, link, region, row, rowWith, see } from './locate';
 
 const WWID = '36000000000000000000000000ab00001';
 const CONFIRMATION = /^Type/;
@@ -42,8 +42,27 @@ test("a LUN's page shows its array's verdict, and continues a held test", async 
   await press(dialog.getByRole('checkbox'), 'Space');
   await type(field(dialog, CONFIRMATION), 'b00002\n');
   await see(panel, 'n2 is fenced on this LUN');
+  await page.goto('/storage/add/lun');
+  await see(rowWith(page, 'b00002'), 'In use by an array test');
+  expect(await page.getByRole('radio', { disabled: false }).count()).toBe(0);
+  await checkLooks(page, 'tested-lun');
+  await page.goBack();
   await press(button(panel, 'Continue the test'));
   await see(rowWith(panel, 'The fence has survived the hold'), 'passed');
   await page.setViewportSize({ width: 1280, height: 1500 });
   await checkThemes(page, 'array-test-lun');
+});
+
+test('a LUN that another node has taken out of a group is free', async ({ page }) => {
+  const second = WWID.replace(/1$/, '2');
+  await page.goto('/san');
+  await see(rowWith(page, 'b00002'), 'Empty');
+  await control('on', 2, `pvesm vg extend ${second} --vgname ibm`);
+  await link(rowWith(page, 'b00002'), 'ibm').waitFor();
+  await control('on', 2, `pvesm vg reduce ${second} --vgname ibm`);
+  await see(rowWith(page, 'b00002'), 'Empty');
+  const listed = JSON.parse(
+    await control<string>('on', 1, `pvesm lun show ${second} --output-format json`),
+  ) as unknown;
+  expect(listed).toMatchObject({ nodes: { n1: { content: 'none' }, n2: { content: 'none' } } });
 });

@@ -46,6 +46,20 @@ export async function checkThemes(page: Page, name: string) {
   }
 }
 
+/** Checks both themes, and that nothing sticks out at a phone's width. */
+export async function checkLooks(page: Page, name: string) {
+  const size = page.viewportSize();
+  await checkThemes(page, name);
+  await page.setViewportSize({ width: 390, height: 800 });
+  await finishAnimations(page);
+  await page.screenshot({ path: join(setting('FAILURES'), `${name}-phone.png`) });
+  const overflows = await page
+    .locator('main, .dialog')
+    .evaluateAll((parts) => parts.map((part) => part.scrollWidth - part.clientWidth));
+  expect(overflows.filter(Boolean)).toEqual([]);
+  if (size) await page.setViewportSize(size);
+}
+
 /** Paints the reference over what depends on the time or the machine. */
 async function mask(page: Page, actual: PNG, reference: PNG) {
   const boxes = await page

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/message.h"
 #include "base/vec.h"
+#include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json.h"
 
@@ -190,6 +191,16 @@ void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata)
         if (!query_is_waiting(q) ||
             sd_event_add_time_relative(c->event, &q->timer, CLOCK_MONOTONIC, GRACE_USEC, 1000, on_grace_over, q) < 0)
                 query_end(q);
+}
+
+int job_gather(Job *j, const GatherSpec *specs, json_object **ret, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "asking the nodes");
+
+        if (!call)
+                return err->code;
+        gather_query(job_get_core(j), specs, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, ret, err);
 }
 
 int gather_new(Gather **ret, Core *c)

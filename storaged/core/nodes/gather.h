@@ -25,3 +25,5 @@ Gather *gather_free(Gather *g);
  * and end with an entry whose path is NULL.
  */
 void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata);
+/* The same for a job. *ret is a new reference to the array. */
+int job_gather(Job *j, const GatherSpec *specs, json_object **ret, struct storaged_error *err);

@@ -8,6 +8,7 @@
 
 #include <strings.h>
 
+#include "wire/backup-name.h"
 #include "wire/json.h"
 #include "wire/space.h"
 #include "wire/volname-types.h"
@@ -41,6 +42,15 @@ static void add_volid(StrBuf *b, const char *storage, const char *volname)
         add_text(b, "\"volid\":", volid);
 }
 
+/* A backup that lacks disks must not pass for a complete one. */
+static void add_excluded_disks(StrBuf *b, const char *volname)
+{
+        GuestBackupName name;
+
+        if (guest_backup_name_parse(volname, &name) && name.excluded[0])
+                add_text(b, ",\"excluded-disks\":", name.excluded);
+}
+
 void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, const char *path)
 {
         jsonw_object_begin(b);
@@ -63,6 +73,8 @@ void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, 
         add_text(b, ",\"notes\":", v->notes);
         if (v->is_protected)
                 add_uint(b, ",\"protected\":", 1);
+        if (v->content == STORAGED_CONTENT_BACKUP)
+                add_excluded_disks(b, v->volname);
         if (v->is_approximate)
                 add_uint(b, ",\"approximate-size\":", 1);
         if (v->file_bytes > 0)

@@ -7,10 +7,13 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "core/problem/cluster-problems.h"
 #include "modules/guest-backup/calls.h"
 #include "modules/guest-backup/findings.h"
+#include "modules/guest-backup/job-state.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/scheduler.h"
+#include "modules/guest-domain/stranded.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -53,17 +56,30 @@ static void add_warnings(const Request *r, const char *id, json_object *row)
                 json_array_append(json_ensure(row, "warnings", json_array), json_string(plan->stray.items[0]));
 }
 
+/* The routes that use this require Sys.Audit, which shows these problems in GET /cluster/problems, too. */
+static int read_problems(Job *j, const Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *all = NULL;
+
+        TRY(job_problems_of_cluster(j, &all, err));
+        *ret = json_checked(visible_problems(r, all, true));
+        return 0;
+}
+
 static int list_jobs(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO(backup_jobs_deinit) BackupJobs jobs = { 0 };
+        AUTO_JSON *problems = NULL;
 
         TRY(job_backup_jobs_read(j, &jobs, NULL, err));
         TRY(await_plan(j, err));
+        TRY(read_problems(j, r, &problems, err));
         *ret = json_array();
         VEC_EACH (job, &jobs) {
                 json_object *row = backup_job_to_json(job, get_time());
 
                 json_array_append(*ret, row);
+                backup_job_add_state(row, problems);
                 if (!job->error)
                         add_warnings(r, job->id, row);
         }
@@ -88,12 +104,16 @@ static bool shows_scheduled(const Request *r, json_object *scheduled)
 static int list_scheduled(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         BackupPlan *plan = &guest_backup_module_state(r->core)->plan;
+        AUTO_JSON *problems = NULL;
 
         TRY(await_plan(j, err));
+        TRY(read_problems(j, r, &problems, err));
         backup_plan_judge(plan);
         *ret = json_array();
         VEC_EACH (scheduled, &plan->backups)
                 json_array_append(*ret, scheduled_backup_to_json(scheduled));
+        JSON_EACH (scheduled, *ret)
+                scheduled_backup_add_state(scheduled, problems);
         rows_keep(r, *ret, shows_scheduled);
         return 0;
 }
@@ -111,6 +131,20 @@ static bool shows_guest(const Request *r, json_object *guest)
         return guest_is_visible(r, json_get_string(guest, "name"), guest);
 }
 
+/* Several nodes may define a guest, such as after a failover. */
+static void add_guest_once(Job *j, json_object *rows, const Guest *g)
+{
+        json_object *known = json_find_row(rows, "uuid", g->uuid);
+        AUTO(freep) char *home = known ? job_find_home_node(j, g->uuid) : NULL;
+
+        if (known)
+                JSON_SET(known, J_STRING("node", home));
+        else
+                json_array_append(rows, JSON_OBJECT(J_STRING("vmid", g->name), J_STRING("name", g->name),
+                                                    J_STRING("type", "qemu"), J_STRING("uuid", g->uuid),
+                                                    J_STRING("node", g->node)));
+}
+
 static int list_guests_without_job(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         AUTO(backup_jobs_deinit) BackupJobs jobs = { 0 };
@@ -122,9 +156,7 @@ static int list_guests_without_job(Job *j, Request *r, json_object **ret, struct
         *ret = json_array();
         INVENTORY_EACH (g, &guests)
                 if (g->name && g->uuid && !is_in_a_job(&jobs, g))
-                        json_array_append(*ret, JSON_OBJECT(J_STRING("vmid", g->name), J_STRING("name", g->name),
-                                                            J_STRING("type", "qemu"), J_STRING("uuid", g->uuid),
-                                                            J_STRING("node", g->node)));
+                        add_guest_once(j, *ret, g);
         rows_keep(r, *ret, shows_guest);
         return 0;
 }

@@ -43,3 +43,12 @@ int job_stranded_list(Job *j, json_object **ret, struct storaged_error *err)
         *ret = TAKE(rows);
         return 0;
 }
+
+char *job_find_home_node(Job *j, const char *uuid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the doctor reports a damaged record */
+        AUTO_JSON *record = NULL;
+
+        (void) job_record_read(j, &domain_record_kind, uuid, &record, &ignored);
+        return xstrdup(json_get_string(record, "node"));
+}

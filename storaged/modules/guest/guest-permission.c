@@ -4,6 +4,7 @@
 #include "access/access.h"
 #include "api/hidden.h"
 #include "api/request.h"
+#include "api/visible.h"
 #include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/inventory.h"
@@ -77,4 +78,24 @@ int job_guest_permit(Job *j, const Request *r, Privileges any, char **ret, struc
         }
         *ret = xstrdup(word);
         return 0;
+}
+
+static bool shows_volid(const Request *r, json_object *volid)
+{
+        return storage_is_visible(r, json_object_get_string(volid));
+}
+
+static bool shows_need(const Request *r, json_object *need)
+{
+        rows_keep(r, json_get(need, "aliases"), shows_volid);
+        return !json_get(need, "volume") || shows_volid(r, json_get(need, "volume"));
+}
+
+bool guest_row_is_shown(const Request *r, json_object *guest)
+{
+        rows_keep(r, json_get(guest, "needs"), shows_need);
+        rows_keep(r, json_get(guest, "disks"), shows_need);
+        rows_keep(r, json_get(guest, "volumes"), shows_volid);
+        rows_keep(r, json_get(guest, "open"), shows_volid);
+        return guest_is_visible(r, json_get_string(guest, "id"), guest);
 }

@@ -14,3 +14,8 @@ int guest_permit(const Request *r, Privileges any, struct storaged_error *err);
  * it. *ret is the name or id under which the route must use the guest. The caller frees it.
  */
 int job_guest_permit(Job *j, const Request *r, Privileges any, char **ret, struct storaged_error *err);
+/*
+ * Tells whether the caller may see a row of a list of guests. VM.Audit shows a guest's configuration, and so the names
+ * of its disks. The disks on storages that the caller may not see are removed from the row.
+ */
+bool guest_row_is_shown(const Request *r, json_object *guest);

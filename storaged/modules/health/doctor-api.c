@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
+#include "core/problem/cluster-problems.h"
 #include "modules/health/doctor/examination.h"
 #include "modules/health/doctor/problem-views.h"
 #include "wire/json-literal.h"

@@ -18,6 +18,7 @@ extern const Route events_routes[];   /* events-api.c */
 extern const Route metrics_routes[];  /* metrics-api.c */
 extern const Route alarms_routes[];   /* alarms-api.c */
 extern const Route resource_routes[]; /* resources-api.c */
+extern const Route states_routes[];   /* states-api.c */
 extern const Route doctor_routes[];   /* doctor-api.c */
 
 static ModuleState state = { .size = sizeof(HealthModuleState) };
@@ -53,7 +54,8 @@ const Module health_module = {
         .needs = MODULE_NEEDS(
                 "fencing", "guest", "guest-claim", "guest-control", "guest-domain", "ha", "ha-state", "members",
                 "move", "proxmox", "san"),
-        .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes),
+        .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes,
+                                states_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &changes_background_task, &initiators_background_task),
         .records = health_record_kinds,
         .problem_checks = problem_checks,

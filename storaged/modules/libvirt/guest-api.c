@@ -24,27 +24,6 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-static bool shows_volid(const Request *r, json_object *volid)
-{
-        return storage_is_visible(r, json_object_get_string(volid));
-}
-
-static bool shows_need(const Request *r, json_object *need)
-{
-        rows_keep(r, json_get(need, "aliases"), shows_volid);
-        return !json_get(need, "volume") || shows_volid(r, json_get(need, "volume"));
-}
-
-/* VM.Audit shows a guest's configuration, and so the names of its disks, as far as their storages are visible. */
-static bool shows_guest(const Request *r, json_object *guest)
-{
-        rows_keep(r, json_get(guest, "needs"), shows_need);
-        rows_keep(r, json_get(guest, "disks"), shows_need);
-        rows_keep(r, json_get(guest, "volumes"), shows_volid);
-        rows_keep(r, json_get(guest, "open"), shows_volid);
-        return guest_is_visible(r, json_get_string(guest, "id"), guest);
-}
-
 static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
@@ -65,7 +44,7 @@ static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_er
                 return 0;
         }
         TRY(job_guests_write_here(j, &q, &text, err));
-        request_reply_filtered(r, &(Reply) { .raw = text.data, .raw_len = text.len }, shows_guest);
+        request_reply_filtered(r, &(Reply) { .raw = text.data, .raw_len = text.len }, guest_row_is_shown);
         return 0;
 }
 
@@ -290,7 +269,7 @@ static int run_command(Job *j, Request *r, json_object **ret, struct storaged_er
 static int list_stranded(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         TRY(job_stranded_list(j, ret, err));
-        rows_keep(r, *ret, shows_guest);
+        rows_keep(r, *ret, guest_row_is_shown);
         return 0;
 }
 

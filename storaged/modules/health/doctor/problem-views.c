@@ -4,8 +4,6 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/config/traits.h"
-#include "core/nodes/gather.h"
-#include "core/nodes/releases.h"
 #include "core/storage/group.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
@@ -63,7 +61,7 @@ void job_problems_refresh(Job *j, const char *storage)
         job_open_volumes_read(j, storage);
 }
 
-/* --- listing the problems of this node, or of all nodes */
+/* --- listing the problems of this node */
 
 int job_list_problems(Job *j, json_object **ret, struct storaged_error *err)
 {
@@ -76,30 +74,6 @@ int job_list_problems(Job *j, json_object **ret, struct storaged_error *err)
                 if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
                         return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
-}
-
-/*
- * Adds a node's problems. If the node is offline or too old, its last answer is dropped, because the other nodes report
- * that condition as a problem.
- */
-static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
-{
-        const Problem silence = { "CHECK_FAILED", .member = m->name, .object = m->name, .check = "node",
-                                  .summary = answer->err.text };
-
-        if ((!m->is_online && !m->is_local) || release_check(c, m->name, NULL) < 0)
-                return 0;
-        for (size_t i = 0; i < json_count_rows(answer->data); i++)
-                if (json_push(rows, json_object_get(json_get_row(answer->data, i))) < 0)
-                        return -ENOMEM;
-        return answer->err.code ? json_push(rows, problem_to_json(&silence, c->node)) : 0;
-}
-
-void problems_query_all(Core *c, reply_fn fn, void *userdata)
-{
-        static const GatherSpec specs[] = { { "/problems", json_type_array, add_node }, { 0 } };
-
-        gather_query(c, specs, fn, userdata);
 }
 
 /* --- reporting the health and problems of one storage */

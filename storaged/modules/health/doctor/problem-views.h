@@ -5,8 +5,6 @@
 
 /* Returns the problems that this node knows of, as problem_to_json(). It waits for no storage. */
 int job_list_problems(Job *j, json_object **ret, struct storaged_error *err);
-/* Replies with the problems of all nodes that are online. */
-void problems_query_all(Core *c, reply_fn fn, void *userdata);
 /* Returns the findings of the storage's plugin, and its problems. */
 int job_storage_health(Job *j, const char *storage, json_object **ret, struct storaged_error *err);
 

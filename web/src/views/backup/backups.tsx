@@ -13,15 +13,17 @@ import {
   oneOf,
   removeAction,
 } from '../../parts/manage';
-import { Named, StateText } from '../../parts/state';
+import { Named } from '../../parts/state';
 import type { Guest } from '../guests/queries';
+import { BackupState, tellExcluded } from './backup-state';
 import { type Backup, useBackups, useStorageNames } from './queries';
 import { t } from './texts';
 
 const labelOf = ({ name, ctime = 0 }: Backup) => `${name}, ${dateTime(ctime)}`;
 
 /** Only root may define a guest, so the others always get just the disks. */
-function restoreForm({ volid, nodes }: Backup, storages: string[], isRoot: boolean): FormSpec {
+function restoreForm(backup: Backup, storages: string[], isRoot: boolean): FormSpec {
+  const { volid, nodes } = backup;
   const rootFields: Field[] = [
     { name: 'disks-only', label: t('disksOnly'), kind: 'flag' },
     {
@@ -33,7 +35,7 @@ function restoreForm({ volid, nodes }: Backup, storages: string[], isRoot: boole
   ];
   return {
     title: t('restore'),
-    intro: t(isRoot ? 'restoreHelp' : 'restoreDisksHelp'),
+    intro: [tellExcluded(backup), t(isRoot ? 'restoreHelp' : 'restoreDisksHelp')].join(' ').trim(),
     fields: [
       { name: 'node', label: word('node'), options: named(nodes), isLocal: true },
       { name: 'storage', label: word('storage'), options: oneOf(storages), isRequired: true },
@@ -89,14 +91,7 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
           { title: t('time'), cell: ({ ctime }) => ctime && dateTime(ctime) },
           {
             title: word('state'),
-            cell: ({ format }) =>
-              isOfPve ? (
-                '–'
-              ) : (
-                <StateText state={format === 'libvirt' ? 'ok' : 'failed'}>
-                  {t(format === 'libvirt' ? 'complete' : 'damaged')}
-                </StateText>
-              ),
+            cell: (backup) => (isOfPve ? '–' : <BackupState backup={backup} />),
           },
           {
             title: word('storage'),

@@ -20,7 +20,13 @@ type ScheduledBackup = Schema<'BackupDuty'>;
 /** A guest has one row for each of its jobs, or one row without a job. */
 type Row = Pick<ScheduledBackup, 'guest' | 'uuid' | 'node'> & Partial<ScheduledBackup>;
 
-const STATES = { current: 'ok', due: 'pending', overdue: 'warning', unknown: 'off' } as const;
+const STATES = {
+  current: 'ok',
+  due: 'pending',
+  overdue: 'warning',
+  blocked: 'failed',
+  unknown: 'off',
+} as const;
 
 function useRows() {
   const scheduled = useApi<ScheduledBackup[]>('/cluster/backup-info/guests', {}, POLLED);
@@ -71,7 +77,7 @@ export function Guests() {
       rowName={({ guest }) => guest}
       columns={[
         { title: m('guest'), cell: ({ guest }) => <Named name={guest} /> },
-        { title: word('state'), cell: (row) => <BackupState row={row} /> },
+        { title: word('state'), width: 35, cell: (row) => <BackupState row={row} /> },
         { title: t('newest'), cell: ({ newest }) => newest && <Ago time={newest} /> },
         { title: t('job'), wideOnly: true, cell: ({ job }) => job },
         { title: word('node'), wideOnly: true, cell: ({ node }) => node },

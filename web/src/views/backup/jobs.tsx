@@ -1,6 +1,7 @@
 import { path, request, useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { dateTime } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import {
   commentField,
@@ -15,7 +16,7 @@ import {
   removeAction,
   spaced,
 } from '../../parts/manage';
-import { Named } from '../../parts/state';
+import { Named, StateText } from '../../parts/state';
 import { POLLED, useStorageNames } from './queries';
 import { t } from './texts';
 
@@ -51,6 +52,16 @@ function guestsOf({ all, vmid, exclude }: Job) {
   return exclude ? t('allExcept', { guests: spaced(exclude) }) : t('allGuests');
 }
 
+function JobState({ job: { state, error, problems } }: { job: Job }) {
+  if (state !== 'failing' && state !== 'warning') return <Enabled is={state === 'ok'} error={error} />;
+  const why = problems.map(({ summary, summary_msg }) => reasonText(summary, summary_msg)).join('; ');
+  return (
+    <StateText state={state === 'failing' ? 'failed' : 'warning'} why={why}>
+      {t(state)}
+    </StateText>
+  );
+}
+
 export function Jobs() {
   const obstacle = useObstacle()({ privilege: 'Sys.Modify' });
   const storages = useStorageNames('backup');
@@ -63,7 +74,7 @@ export function Jobs() {
       rowKey={({ id }) => id}
       columns={[
         { title: word('name'), cell: ({ id, comment }) => <Named name={id} what={comment} /> },
-        { title: word('state'), cell: ({ enabled, error }) => <Enabled is={!!enabled} error={error} /> },
+        { title: word('state'), width: 30, cell: (job) => <JobState job={job} /> },
         { title: t('schedule'), cell: ({ schedule }) => schedule },
         { title: t('nextRun'), wideOnly: true, cell: (job) => job['next-run'] && dateTime(job['next-run']) },
         { title: word('storage'), cell: ({ storage }) => storage },

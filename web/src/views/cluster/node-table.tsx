@@ -5,23 +5,18 @@ import { DataTable, type Column } from '../../parts/data-table';
 import { Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { useStorageRows } from '../storages/use-storages';
+import { NodeStateText, useNodeState } from './node-state';
 import { t } from './texts';
 import type { Finding, StorageRow, Workers } from './types';
-import { useIsFenced } from './use-fence';
 
 export function NodeState({ node }: { node: ClusterNode }) {
   const silent = useStorageRows().data?.find(
     (row) => row.node === node.name && row.state !== 'disabled' && row.node_reason,
   );
   const since = node.online ? silent?.node_since : (node.since ?? silent?.node_since);
-  const isFenced = useIsFenced(node.name);
-  if (node.online && isFenced) return <StateText state="warning">{t('fenced')}</StateText>;
-  if (node.online && !silent) return <StateText state="ok">{t('online')}</StateText>;
-  return (
-    <StateText state={node.online ? 'failed' : 'off'} why={since && <Ago time={since} />}>
-      {node.online ? t('silent') : word('offline')}
-    </StateText>
-  );
+  const state = useNodeState(node);
+  const isAway = state === 'offline' || state === 'silent';
+  return <NodeStateText state={state} why={isAway && since && <Ago time={since} />} />;
 }
 
 function Hanging({ node }: { node: string }) {

@@ -46,6 +46,8 @@ export const t = catalogue({
   ],
   fenced: ['Fenced', 'Ausgesperrt', '已屏蔽', 'Заблоковано'],
   online: ['Online', 'Online', '在线', 'У мережі'],
+  separating: ['Being separated', 'Wird abgetrennt', '正在分离', 'Відокремлюється'],
+  detached: ['Detached on purpose', 'Absichtlich abgekoppelt', '已按计划断开', 'Навмисно від’єднано'],
   silent: [
     'storaged does not answer',
     'storaged antwortet nicht',

@@ -5,6 +5,3 @@ export function useFence(name: string) {
   const { data } = useApi<Schema<'Fencing'>>(useCluster().name && '/cluster/fence');
   return data?.nodes.find(({ node }) => node === name);
 }
-
-/** Also if only some storages refuse it. */
-export const useIsFenced = (name: string) => (useFence(name)?.state ?? 'unfenced') !== 'unfenced';

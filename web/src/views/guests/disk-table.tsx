@@ -34,7 +34,7 @@ export function DiskTable({ guest }: { guest: Guest }) {
     <ItemList
       title={t('disks')}
       query={{ data: rows, error: null }}
-      rowKey={({ key }) => key}
+      rowKey={({ key, volume, path: file }) => `${key} ${volume ?? file ?? ''}`}
       buttons={buttons}
       actions={actions}
       columns={[

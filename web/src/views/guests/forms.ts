@@ -1,5 +1,6 @@
 // Starting and stopping guests, and bringing disks onto a storage.
 import { path, request } from '../../api';
+import type { Schema } from '../../api/types';
 import { word } from '../../i18n/words';
 import { type FormSpec, m, oneOf } from '../../parts/manage';
 import { type Guest, labelOf } from './queries';
@@ -30,7 +31,7 @@ export function powerForms(guest: Guest): FormSpec[] {
   ];
 }
 
-export const recoverForm = (guest: Guest, nodes: string[]): FormSpec => ({
+export const recoverForm = (guest: Schema<'NodeGuest'>, nodes: string[]): FormSpec => ({
   title: t('startOn'),
   intro: t('startOnHelp', { name: labelOf(guest), node: guest.node }),
   fields: [

@@ -4,7 +4,7 @@ import { path, useObstacle } from '../../api';
 import { list } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { ActionMenu } from '../../parts/actions';
-import { Empty, Loading } from '../../parts/feedback';
+import { Empty, Loaded, QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
 import { formAction, ItemList, m } from '../../parts/manage';
 import { usePathParam, useQueryParam } from '../../parts/query';
@@ -14,12 +14,14 @@ import { Backups } from '../backup/backups';
 import { backupForm } from '../backup/guests';
 import { useStorageNames } from '../backup/queries';
 import { t as backupText } from '../backup/texts';
+import { Findings } from '../cluster/findings';
 import { figureColumns, isStarting, missingFigures, useIo } from '../top/figures';
 import { topPage } from '../top/page';
 import { t as topText } from '../top/texts';
 import { DiskTable } from './disk-table';
 import { Failover } from './failover';
-import { GuestState, OWNERS, useGuestActions } from './guests';
+import { GuestState } from './guest-state';
+import { OWNERS, useGuestActions } from './guests';
 import { findGuest } from './model';
 import { aclPathOf, type Guest, labelOf, useGuests } from './queries';
 import { GuestSnapshots, PveSnapshots } from './snapshots';
@@ -55,7 +57,7 @@ function GuestBackups({ guest }: { guest: Guest }) {
 export function GuestPage() {
   const id = usePathParam('id');
   const [node] = useQueryParam('node');
-  const { guests, missing, pending } = useGuests();
+  const { guests, unasked, error } = useGuests();
   const actionsOf = useGuestActions();
   const guest = findGuest(guests ?? [], id, node);
   const parent = { label: m('guests'), to: '/guests' };
@@ -65,16 +67,17 @@ export function GuestPage() {
       <>
         <Head title={id} parent={parent} />
         <PageSection>
-          {!guests || pending.length > 0 ? (
-            <Loading />
-          ) : (
-            <Empty title={t('notFound', { name: id })}>
-              {missing.length > 0 && t('missing', { node: list(missing.map(({ name }) => name)) })}
-            </Empty>
-          )}
+          <Loaded query={{ data: guests, error }}>
+            {() => (
+              <Empty title={t('notFound', { name: id })}>
+                {unasked.length > 0 && t('missing', { node: list(unasked.map(({ node }) => node)) })}
+              </Empty>
+            )}
+          </Loaded>
         </PageSection>
       </>
     );
+  const isAway = !!guest.unasked || guest.status === 'restarting';
   return (
     <>
       <Head
@@ -93,10 +96,16 @@ export function GuestPage() {
         </span>
       </Head>
       <PageSection>
+        <QueryError error={error} />
+        <Findings findings={guest.problems} />
         <DiskTable guest={guest} />
-        <LiveIo guest={guest} />
-        <Failover guest={guest} />
-        {guest.owner === 'pve' ? <PveSnapshots guest={guest} /> : <GuestSnapshots guest={guest} />}
+        {!isAway && (
+          <>
+            <LiveIo guest={guest} />
+            <Failover guest={guest} />
+            {guest.owner === 'pve' ? <PveSnapshots guest={guest} /> : <GuestSnapshots guest={guest} />}
+          </>
+        )}
         <GuestBackups guest={guest} />
       </PageSection>
     </>

@@ -7,7 +7,7 @@ import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
 import { type Column, DataTable } from '../../parts/data-table';
 import { openDialog } from '../../parts/dialog-host';
-import { Empty } from '../../parts/feedback';
+import { Empty, QueryError } from '../../parts/feedback';
 import { FilterBar, NoMatch } from '../../parts/filter';
 import { Head } from '../../parts/head';
 import { type Issue, Issues } from '../../parts/issues';
@@ -15,13 +15,14 @@ import { ActionButtons, formAction, type FormSpec, m, oneOf } from '../../parts/
 import { sortRows } from '../../parts/order';
 import { useQueryParam } from '../../parts/query';
 import { matches } from '../../parts/search';
-import { Named, StateText } from '../../parts/state';
+import { Named } from '../../parts/state';
 import { PageSection } from '../../pf';
 import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
 import { topPage } from '../top/page';
 import { Disks, disksOf, storageOf } from './disks';
 import { importForm, moveForm, powerForms, recoverForm } from './forms';
+import { GuestState } from './guest-state';
 import { Migrate } from './migrate';
 import { aclPathOf, type Guest, guestAddress, labelOf, POLL_MS, useGuests } from './queries';
 import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
@@ -29,35 +30,13 @@ import { t } from './texts';
 
 export const OWNERS = { pve: 'Proxmox VE', libvirt: 'libvirt', qemu: 'QEMU', none: '' };
 
-export function GuestState({ guest: { running, state = 'running', problem } }: { guest: Guest }) {
-  if (!running)
-    return (
-      <StateText state="off" why={reasonText(problem)}>
-        {t('stopped')}
-      </StateText>
-    );
-  if (state === 'io-error') return <StateText state="failed">{t('ioError')}</StateText>;
-  if (state.includes('migrate')) return <StateText state="running">{t('migrating')}</StateText>;
-  if (state !== 'running')
-    return (
-      <StateText state="warning" why={state !== 'paused' && state}>
-        {t('paused')}
-      </StateText>
-    );
-  return (
-    <StateText state={problem ? 'warning' : 'ok'} why={reasonText(problem)}>
-      {t('running')}
-    </StateText>
-  );
-}
-
 const columns = (isUnderHa: (guest: Guest) => boolean): Column<Guest>[] => [
   {
     title: m('guest'),
     sortBy: labelOf,
     cell: (guest) => <Named name={labelOf(guest)} to={guestAddress(guest)} what={OWNERS[guest.owner]} />,
   },
-  { title: word('state'), sortBy: ({ running }) => running, cell: (guest) => <GuestState guest={guest} /> },
+  { title: word('state'), sortBy: ({ status }) => status, cell: (guest) => <GuestState guest={guest} /> },
   {
     title: word('node'),
     sortBy: ({ node }) => node,
@@ -119,7 +98,7 @@ export function useGuestActions() {
   const targets = useTargets();
   const isUnderHa = (guest: Guest) => !!resourceOf(guest, resources);
 
-  return (guest: Guest): Action[] => [
+  const actionsOf = (guest: Guest): Action[] => [
     {
       label: `${t('migrate')}…`,
       obstacle: alone ?? obstacle({ privilege: 'VM.Migrate', path: aclPathOf(guest) }),
@@ -146,6 +125,10 @@ export function useGuestActions() {
       ? [formAction(obstacle({ privilege: 'Sys.Modify' }), resumeForm(guest))]
       : []),
   ];
+  return (guest: Guest): Action[] =>
+    actionsOf(guest).map((action) =>
+      guest.unasked ? { ...action, obstacle: t('nodeUnasked', { node: guest.node }) } : action,
+    );
 }
 
 function GuestTable({ guests }: { guests?: Guest[] }) {
@@ -177,7 +160,7 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
           disksOf(guest).length > 0 && (
             <div className="stack">
               <Disks guest={guest} />
-              {guest.owner !== 'pve' && <Snapshots guest={guest} />}
+              {guest.owner !== 'pve' && !guest.unasked && <Snapshots guest={guest} />}
             </div>
           )
         }
@@ -190,7 +173,7 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
 }
 
 function useStranded(online: string[], enabled: boolean): Issue[] {
-  const { data = [] } = useApi<Guest[]>(
+  const { data = [] } = useApi<Schema<'NodeGuest'>[]>(
     '/cluster/guests/stranded',
     {},
     { enabled, refetchInterval: POLL_MS },
@@ -208,14 +191,17 @@ function useStranded(online: string[], enabled: boolean): Issue[] {
 }
 
 export function GuestsPage() {
-  const { guests, missing, pending } = useGuests();
-  const uncounted = list([...missing, ...pending].map(({ name }) => name));
+  const { guests, unasked, error } = useGuests();
+  const uncounted = list(unasked.map(({ node }) => node));
   const online = useCluster()
     .nodes.filter(({ online }) => online)
     .map(({ name }) => name);
   const obstacle = useObstacle();
   const targets = useTargets();
-  const stranded = useStranded(online, missing.length > 0);
+  const stranded = useStranded(
+    online,
+    unasked.some((node) => !node.online),
+  );
   const actions = [
     ...(targets.length > 0 ? [formAction(obstacle({ needsRoot: true }), importForm(online, targets))] : []),
     ...(online.length > 1
@@ -241,18 +227,19 @@ export function GuestsPage() {
           })}
       </Head>
       <PageSection>
+        <QueryError error={error} />
         <Issues
-          issues={missing
-            .map<Issue>(({ name: node, error }) => ({
+          issues={unasked
+            .map<Issue>(({ node, online, reason, reason_msg }) => ({
               key: node,
               state: 'warning',
               title: t('missing', { node }),
-              detail: error?.message ?? word('nodeIsOffline', { node }),
+              detail: online ? reasonText(reason, reason_msg) : word('nodeIsOffline', { node }),
               action: { label: node, to: path`/nodes/${node}` },
             }))
             .concat(stranded)}
         />
-        {(guests?.length !== 0 || missing.length === 0) && <GuestTable guests={guests} />}
+        {(guests?.length !== 0 || unasked.length === 0) && <GuestTable guests={guests} />}
       </PageSection>
     </>
   );

@@ -36,7 +36,9 @@ export function failoverVerdict(
   if (isDisarmed) return no(haText('disarmed'));
   if (state !== 'started') return { ...no(t('notKeptRunning')), state: 'off' };
   if (failure && !failure.quorate) return no(haText('quorumWouldGo'));
-  if (!failure || !fate?.to || fate.lost) return no(reasonText(fate?.reason ?? summary));
+  // If there are plans, the summary is about other nodes or guests.
+  if (!failure || !fate) return no(failures.length > 0 ? t('noPlan') : reasonText(summary));
+  if (!fate.to || fate.lost) return no(reasonText(fate.reason ?? summary));
   const text = t('failsOver', { node, target: fate.to, n: failure.seconds });
   return problems.length > 0 ? { state: 'warning', text, why: haText('unsafe') } : { state: 'ok', text };
 }

@@ -1,37 +1,27 @@
-import { useQueries } from '@tanstack/react-query';
-import { path, useCluster } from '../../api';
-import { apiQuery } from '../../api/queries';
+import { path, useApi } from '../../api';
 import type { Schema } from '../../api/types';
 import { guestLabel } from '../storages/names';
 
-export type Guest = Schema<'NodeGuest'>;
+export type Guest = Schema<'ClusterGuest'>;
 
-/** No event tells that a guest was defined, started or stopped. */
+/** Not each start, stop or pause of a guest comes with an event. */
 export const POLL_MS = 10_000;
+/** Nor does the answer of a node that was slow. */
+const RETRY_MS = 2000;
 
-export const labelOf = (guest: Guest) => guestLabel(guest) || guest.id;
+export const labelOf = (guest: Schema<'NodeGuest'>) => guestLabel(guest) || guest.id;
 
-/** Each node is asked by itself, so that a slow one delays only its own guests. */
+const isPassing = ({ guests, unasked }: Schema<'ClusterGuests'>) =>
+  unasked.some(({ online }) => online) ||
+  guests.some(({ status }) => ['migrating', 'restarting'].includes(status));
+
 export function useGuests() {
-  const { nodes } = useCluster();
-  const online = nodes.filter(({ online }) => online);
-  const answers = useQueries({
-    queries: online.map(({ name }) => ({
-      ...apiQuery<Guest[]>(path`/nodes/${name}/guests`, { depth: 'visible', layers: false }),
-      refetchInterval: POLL_MS,
-    })),
-  });
-  const guests = answers.flatMap(({ data, error }) => (error ? [] : (data ?? [])));
-  const isLoading = guests.length === 0 && (nodes.length === 0 || answers.some(({ isPending }) => isPending));
-  return {
-    guests: isLoading ? undefined : guests,
-    /** A hung libvirtd delays the answer by minutes. */
-    pending: online.filter((_, index) => answers[index]?.isPending),
-    /** The nodes whose guests are not among them. */
-    missing: nodes
-      .map((node) => ({ ...node, error: answers[online.indexOf(node)]?.error }))
-      .filter(({ online, error }) => !online || error),
-  };
+  const { data, error } = useApi<Schema<'ClusterGuests'>>(
+    '/cluster/guests',
+    {},
+    { refetchInterval: ({ state }) => (state.data && isPassing(state.data) ? RETRY_MS : POLL_MS) },
+  );
+  return { guests: data?.guests, unasked: data?.unasked ?? [], error };
 }
 
 /** Where its privileges are given. */

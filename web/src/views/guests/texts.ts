@@ -197,6 +197,21 @@ export const t = catalogue({
   running: ['Running', 'Läuft', '运行中', 'Працює'],
   stopped: ['Stopped', 'Gestoppt', '已停止', 'Зупинено'],
   paused: ['Paused', 'Angehalten', '已暂停', 'Призупинено'],
+  toNode: ['to {node}', 'nach {node}', '迁往 {node}', 'на {node}'],
+  restarting: ['Restarting', 'Wird neu gestartet', '正在重启', 'Перезапускається'],
+  haRestarts: [
+    'Its node is lost; HA restarts it',
+    'Sein Knoten ist ausgefallen; HA startet ihn neu',
+    '其节点已失联；HA 将重启它',
+    'Її вузол втрачено; HA перезапустить її',
+  ],
+  nodeUnasked: ['{node} does not answer', '{node} antwortet nicht', '{node} 无响应', '{node} не відповідає'],
+  noPlan: [
+    'HA has no plan for it at the moment',
+    'HA hat derzeit keinen Plan für ihn',
+    'HA 目前没有针对它的计划',
+    'Наразі HA не має для неї плану',
+  ],
   migrating: ['Migrating', 'Wird migriert', '迁移中', 'Мігрує'],
   ioError: [
     'Paused by a disk error',

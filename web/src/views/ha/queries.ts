@@ -9,7 +9,7 @@ export type Outlook = Schema<'HaOutlook'>;
 /** What changing HA takes. */
 export const CONSOLE = { privilege: 'Sys.Console' };
 
-// HA sends no events. The plan asks every node, so it is polled less often.
+// No event tells that a node has fallen silent, or how much memory it has. The plan asks every node, so it is polled less often.
 export const useStatus = () => useApi<Status[]>('/cluster/ha/status/current', {}, { refetchInterval: 2000 });
 export const useOutlook = () => useApi<Outlook>('/cluster/ha/plan', {}, { refetchInterval: 10_000 });
 export const useResources = () => useApi<Resource[]>('/cluster/ha/resources');

@@ -94,11 +94,12 @@ function NextStep({ node, state }: { node: string; state: string }) {
 export function Recovery({ node: { name: node, online } }: { node: ClusterNode }) {
   const { state = 'unfenced', storages = [] } = useFence(node) ?? {};
   const proofs = state === 'unfenced' ? [] : storages;
-  if (online && state === 'unfenced') return null;
+  // A node that a separation has detached still runs its guests.
+  if (online && (state === 'unfenced' || state === 'separated')) return null;
   return (
     <>
       {!online && <NextStep node={node} state={state} />}
-      <Holdings node={node} proofs={proofs} />
+      {state !== 'separated' && <Holdings node={node} proofs={proofs} />}
       {proofs.length > 0 && (
         <Section title={t('fencing')}>
           {proofs.map(({ storage, fenced, proof }) => (

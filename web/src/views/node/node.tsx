@@ -1,7 +1,6 @@
 import { path, useApi, useChange, useCluster, useObstacle, type ClusterNode } from '../../api';
 import { useMay } from '../../api/obstacle';
 import { dateTime, duration } from '../../i18n/format';
-import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Empty, Loaded, Loading, QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
@@ -10,13 +9,13 @@ import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
 import { Findings } from '../cluster/findings';
+import { NodeStateText, useNodeState } from '../cluster/node-state';
 import { t as clusterText } from '../cluster/texts';
 import type { Workers } from '../cluster/types';
 import { useDoctor } from '../cluster/use-doctor';
-import { useIsFenced } from '../cluster/use-fence';
 import { PortTable } from '../san/ports';
 import { t as sanText } from '../san/texts';
-import { SeparateButton } from '../separate/entries';
+import { OpenSeparations, SeparateButton } from '../separate/entries';
 import { FenceButtons, Recovery } from './fencing';
 import { NodeStorages } from './node-storages';
 import { t } from './texts';
@@ -58,7 +57,7 @@ function Node({ node }: { node: ClusterNode }) {
     node: name,
     readOnly: true,
   });
-  const isFenced = useIsFenced(name);
+  const state = useNodeState(node);
   const mayAudit = useMay('Sys.Audit', `/nodes/${name}`);
   const status = useApi<{ uptime: number }>(online ? path`/nodes/${name}/status` : undefined);
   const since = online ? status.data && status.dataUpdatedAt / 1000 - status.data.uptime : offlineSince;
@@ -87,14 +86,14 @@ function Node({ node }: { node: ClusterNode }) {
         }
       >
         {ip && <span>{ip}</span>}
-        <StateText state={!online ? 'off' : isFenced ? 'warning' : 'ok'}>
-          {online ? clusterText('online') : word('offline')}{' '}
-          {since && (
+        <NodeStateText state={state}>
+          {(state === 'online' || state === 'offline') && since && (
             <time>
+              {' '}
               {t('since')} {dateTime(since)}
             </time>
           )}
-        </StateText>
+        </NodeStateText>
       </Head>
       <PageSection>
         {online && (
@@ -103,6 +102,7 @@ function Node({ node }: { node: ClusterNode }) {
             <Findings findings={doctor.data} />
           </>
         )}
+        <OpenSeparations node={name} />
         <Recovery node={node} />
         <Section title={clusterText('storages')}>
           <NodeStorages node={name} />

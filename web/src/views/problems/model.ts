@@ -146,6 +146,8 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
     };
   });
   if (!attention || found.some(({ state }) => state === attention)) return found;
+  // The fence is the problem, and the node reports it.
+  if (storage.troubled.length > 0 && storage.troubled.every(({ fenced }) => fenced)) return found;
   // Nodes that see different data report no problem.
   return [
     {

@@ -5,6 +5,7 @@ import type { Alarm, Schema } from '../../api/types';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
+import { OpenSeparations } from '../separate/entries';
 import type { Trouble } from './model';
 import { t } from './texts';
 import { useCauses } from './use-troubles';
@@ -53,6 +54,7 @@ export function Problems({ storage }: { storage?: string }) {
           button: buttonOf(trouble),
         }))}
       />
+      {!storage && <OpenSeparations />}
       {targets?.every(({ disable, error }) => !!disable || !!error) && (
         <p className="ways check-note">
           <span className="dim">{t('noTarget')}</span>

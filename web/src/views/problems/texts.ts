@@ -15,12 +15,6 @@ export const t = catalogue({
     '{node} 丢失了到 {n} 个 LUN 的路径',
     '{node} втратив шляхи до {n} LUN',
   ],
-  lunsDiffer: [
-    { one: 'A LUN is not ready on all nodes', other: '{n} LUNs are not ready on all nodes' },
-    'Nicht auf allen Knoten bereite LUNs: {n}',
-    '{n} 个 LUN 未在所有节点上就绪',
-    'LUN, готових не на всіх вузлах: {n}',
-  ],
   disabledInUse: [
     '{name} is disabled, but guests have volumes on it',
     '{name} ist deaktiviert, aber Gäste haben dort Volumes',

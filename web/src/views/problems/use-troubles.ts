@@ -8,33 +8,27 @@ import type { Alarm, Definition, Problem, StorageGuests } from '../../api/types'
 import type { Attention } from '../../frame/page';
 import { healthQuery, sourcesOf } from '../ceph/sources';
 import { ROUND_MS, useDoctor } from '../cluster/use-doctor';
+import { type Cause, findCauses } from '../san/causes';
 import { cellsOf, isBad, worstOf } from '../san/model';
 import { useSan } from '../san/queries';
-import type { San } from '../san/types';
+import type { NodePorts } from '../san/types';
 import type { Storage } from '../storages/model';
 import { useStorages } from '../storages/use-storages';
 import { withCeph } from './ceph';
 import { foldLostNodes, isOffline } from './lost-nodes';
-import {
-  listTroubles,
-  onPage,
-  type Trouble,
-  troublesOfDisabled,
-  troublesOfDoctor,
-  worstFirst,
-} from './model';
+import { listTroubles, type Trouble, troublesOfDisabled, troublesOfDoctor, worstFirst } from './model';
+import { foldLostPaths } from './san';
 import { t } from './texts';
 
 /** Not each problem comes with an event. */
 const POLLED = { refetchInterval: 15_000 };
 
-/** No single node can tell that the others see more of a LUN. */
-function withSan(troubles: Trouble[], san?: San): Trouble[] {
-  const known = new Set(troubles.flatMap(({ reports }) => reports.map(({ lun }) => lun)));
-  const n = san?.luns.filter((lun) => !known.has(lun.wwid) && isBad(worstOf(cellsOf(lun, san.nodes)))).length;
-  return n
-    ? [...troubles, { key: 'san', state: 'warning', title: t('lunsDiffer', { n }), ...onPage('/san', 'SAN') }]
-    : troubles;
+/** No single node can tell whose fault a lost path is, or that the others see more of a LUN. */
+function useSanCauses(): Cause[] {
+  const san = useSan().data;
+  const hasFault = !!san?.luns.some((lun) => isBad(worstOf(cellsOf(lun, san.nodes))));
+  const ports = useApi<NodePorts[]>(hasFault ? '/cluster/ports' : undefined).data;
+  return useMemo(() => (san ? findCauses(san, ports ?? []) : []), [san, ports]);
 }
 
 /** A list that can't be read must not look like an empty one. The frame tells of a lost connection. */
@@ -92,31 +86,32 @@ export function useTroubles(): Trouble[] {
     staleTime: ROUND_MS,
   });
   const disabled = useDisabledInUse(mayAsk('Datastore.Allocate', '/storage') ? storages : []);
-  const san = useSan().data;
   const clusters = useCephClusters();
   return useMemo(() => {
     if (!storages || !(problems ?? error)) return worstFirst(listTroubles(storages ?? [], [], []));
     const listed = listTroubles(storages, problems ?? [], alarms ?? []);
-    const known = clusters.reduce(withCeph, withSan(listed, san));
+    const known = clusters.reduce(withCeph, listed);
     return worstFirst([
       ...unread(error ?? alarmError ?? doctorError),
       ...known,
       ...disabled,
       ...troublesOfDoctor(findings ?? [], known),
     ]);
-  }, [storages, problems, error, alarms, alarmError, san, clusters, findings, doctorError, disabled]);
+  }, [storages, problems, error, alarms, alarmError, clusters, findings, doctorError, disabled]);
 }
 
 /** One for each cause, or the troubles of one storage. */
 export function useCauses(storage?: string): Trouble[] {
   const troubles = useTroubles();
+  const sanCauses = useSanCauses();
   const hasLostNode = !storage && troubles.some(({ reports }) => reports.some(isOffline));
   const { data } = useApi<Problem[]>(
     hasLostNode ? '/cluster/problems' : undefined,
     { affects: true },
     POLLED,
   );
-  return storage ? troubles.filter((trouble) => trouble.storage === storage) : foldLostNodes(troubles, data);
+  if (storage) return troubles.filter((trouble) => trouble.storage === storage);
+  return worstFirst(foldLostPaths(foldLostNodes(troubles, data), sanCauses));
 }
 
 /** The count beside a view. The first page lists all problems, so it has no `place`. */

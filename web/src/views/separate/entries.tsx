@@ -17,17 +17,20 @@ export function SeparateButton({ node }: { node: string }) {
   );
 }
 
-export function OpenSeparations() {
+/** All unfinished separations, or that of one node. */
+export function OpenSeparations({ node: only }: { node?: string }) {
   const open = useSeparations().data?.filter(({ state }) => state !== 'done') ?? [];
   return (
     <Issues
-      issues={open.map(({ node, state, error }) => ({
-        key: node,
-        state: state === 'running' ? 'running' : 'warning',
-        title: t('unfinished', { node }),
-        detail: reasonText(error),
-        action: { label: word('show'), to: separationPath(node) },
-      }))}
+      issues={open
+        .filter(({ node }) => !only || node === only)
+        .map(({ node, state, error }) => ({
+          key: node,
+          state: state === 'running' || state === 'waiting' ? 'running' : 'warning',
+          title: t('unfinished', { node }),
+          detail: reasonText(error),
+          action: { label: word('show'), to: separationPath(node) },
+        }))}
     />
   );
 }

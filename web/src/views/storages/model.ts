@@ -73,6 +73,7 @@ export function stateOf(row: Omit<StorageStatus, 'node'>): Condition {
       why: reasonText(row.identity_reason, row.identity_reason_msg),
     };
   }
+  if (row.fenced) return { state: 'failed', label: states('fenced'), why: states('fencedWhy') };
   if (row.reason_msg?.code === 'SERVED_BY_PVE') return { state: 'off', label: states('foreign') };
   const details = { why: reasonText(withoutCodes(row.reason), row.reason_msg), since: row.since };
   if (row.state === 'inactive' && row.reason)

@@ -119,6 +119,13 @@ export const states = catalogue({
   foreign: ['Served by Proxmox VE', 'Von Proxmox VE bedient', '由 Proxmox VE 管理', 'Обслуговує Proxmox VE'],
   inactive: ['Inactive', 'Inaktiv', '未激活', 'Неактивне'],
   unknown: ['Not checked yet', 'Noch nicht geprüft', '尚未检查', 'Ще не перевірено'],
+  fenced: ['Fenced', 'Ausgesperrt', '已屏蔽', 'Заблоковано'],
+  fencedWhy: [
+    'The storage refuses this node',
+    'Der Speicher weist diesen Knoten ab',
+    '存储拒绝此节点',
+    'Сховище відмовляє цьому вузлу',
+  ],
   nodeAway: ['Node does not answer', 'Knoten antwortet nicht', '节点无响应', 'Вузол не відповідає'],
   differs: ['Sees different data', 'Sieht andere Daten', '看到的数据不同', 'Бачить інші дані'],
 });
