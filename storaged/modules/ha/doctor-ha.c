@@ -9,7 +9,6 @@
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/store.h"
 #include "modules/ha/failure-plan.h"
-#include "modules/ha/losses.h"
 #include "wire/json-rows.h"
 
 static const char *find_offline_node(const Core *c)
@@ -30,8 +29,7 @@ static void report_failure(Doctor *d, json_object *failure)
         for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
                 if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
                         first = fate;
-        /* Report nothing if HA is disarmed, because the problem HA_DISARMED reports that once for all nodes. */
-        if (!first || str_skip(json_get_string(first, "reason") ?: "", "HA is disarmed"))
+        if (!first)
                 return;
         if (n_lost > 1)
                 (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);
@@ -42,7 +40,7 @@ static void report_failure(Doctor *d, json_object *failure)
                 node, json_get_string(first, "sid"), others,
                 json_get_string(first, "reason") ?: PUBLIC_MSG(HA_NO_TAKER, "no node can take it"));
         /* Name the offline node, because its absence is why the quorum would be lost. */
-        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM))
+        if (!json_get_bool(failure, "quorate", true))
                 (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
                                        find_offline_node(d->core));
 }
@@ -59,8 +57,10 @@ static int report_failure_plan(Doctor *d, struct storaged_error *err)
         for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "problems"), i)); i++)
                 doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),
                            json_get_string(row, "action"), "%s", json_get_string(row, "summary"));
-        for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "failures"), i)); i++)
-                report_failure(d, row);
+        /* If HA is disarmed, the problem HA_DISARMED reports that once for all nodes. */
+        if (json_get_bool(failure_plan, "armed", false))
+                JSON_EACH (failure, json_get(failure_plan, "failures"))
+                        report_failure(d, failure);
         if (json_get_int(failure_plan, "ready", 0))
                 doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(failure_plan, "summary"));
         if (json_get(options, "crs"))

@@ -202,6 +202,7 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         jsonw_object_begin(&o.json);
         write_hazards(&o, &hazards);
         r = write_failures(&o, failing, err);
+        jsonw_add_uint(&o.json, "armed", v.store.mode == HA_ARMED);
         jsonw_add_uint(&o.json, "ready", !*o.obstacle);
         if (!*o.obstacle)
                 (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s may fail; %s guests restart in about %u s.",

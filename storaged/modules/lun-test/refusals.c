@@ -105,13 +105,6 @@ static void list_bystanders(const LunTest *t, json_object *matrix, StrList *ret)
         }
 }
 
-/* The advice of `vg add` to wipe a signature names an option that the test lacks. */
-static void drop_wipe_advice(StrBuf *reasons)
-{
-        for (const char *advice; (advice = strstr(reasons->data, "; to erase it: "));)
-                strbuf_remove(reasons, (size_t) (advice - reasons->data), 1 + strcspn(advice + 1, ";"));
-}
-
 /* With `ret_is_open`, a LUN that is open is only reported. A LUN needs no multipath map, because paths are used. */
 static int check_unused(Job *j, const LunTest *t, json_object **ret, bool *ret_is_open, struct storaged_error *err)
 {
@@ -121,15 +114,14 @@ static int check_unused(Job *j, const LunTest *t, json_object **ret, bool *ret_i
 
         TRY(job_vg_read_lun(j, t->wwid, &matrix, err));
         list_bystanders(t, matrix, &bystanders);
-        alloc_check(vg_check_lun(matrix, t->wwid, &(VgLunNeeds) { .will_allow = true, .bystanders = &bystanders },
+        alloc_check(vg_check_lun(matrix, t->wwid,
+                                 &(VgLunNeeds) { .cannot_wipe = true, .will_allow = true, .bystanders = &bystanders },
                                  ret_is_open, &reasons) >= 0);
-        if (reasons.len > 0) {
-                drop_wipe_advice(&reasons);
+        if (reasons.len > 0)
                 return refuse(
                         t, -EBUSY, err,
                         MSG(LUN_TEST_NEEDS_EMPTY_LUN, "%.700s; use an empty LUN that all nodes see, and none uses"),
                         reasons.data);
-        }
         TRY(job_lun_check_guests(j, luns_find_in(matrix, t->wwid), bystanders.n > 0 ? LUN_TAKEN_BY_SOME : LUN_TAKEN,
                                  err));
         json_object_put(*ret);

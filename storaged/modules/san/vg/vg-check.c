@@ -14,6 +14,7 @@ typedef struct Check {
         uint64_t size;
         uint32_t n_paths;
         const char *wipe;
+        bool cannot_wipe;
         bool will_allow;
         const StrList *bystanders;
         bool *is_open;
@@ -66,6 +67,8 @@ static void check_content(const Check *c, const char *node, json_object *lun)
                 add(c, node, "can't be checked: %s", json_get_string(lun, "content_reason"));
         else if (!signature)
                 add(c, node, "finds data on it (%s)", content);
+        else if (c->cannot_wipe)
+                add(c, node, "finds data on it (%s, %s)", content, signature);
         else if (!c->wipe || !str_eq(c->wipe, signature))
                 add(c, node, "finds data on it (%s, %s); to erase it: --force --wipe-signature %s", content, signature,
                     signature);
@@ -145,6 +148,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
         json_object *lun = luns_find_in(matrix, wwid), *by_node = json_get(lun, "nodes");
         Check c = { .n_paths = needs->n_paths,
                     .wipe = needs->wipe,
+                    .cannot_wipe = needs->cannot_wipe,
                     .will_allow = needs->will_allow,
                     .bystanders = needs->bystanders,
                     .is_open = ret_is_open,

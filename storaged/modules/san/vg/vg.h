@@ -66,6 +66,7 @@ void vg_unlock(VgLocks *locks);
 typedef struct VgLunNeeds {
         const char *wipe; /* as in VgCall */
         uint32_t n_paths;
+        bool cannot_wipe;          /* the command has no option to wipe a signature, so none is advised */
         bool will_allow;           /* a missing multipath map is no reason, because the LUN will be allowed first */
         const StrList *bystanders; /* nodes that need not answer or see the LUN, but must not use it; or NULL */
 } VgLunNeeds;

@@ -14,6 +14,7 @@ test('the address names a node, but follows a guest that has left it', () => {
 
 const plan = (fate: Partial<Schema<'HaFate'>>, quorate: 0 | 1 = 1): Outlook => ({
   summary: '',
+  armed: 1,
   ready: 1,
   problems: [],
   failures: [

@@ -5,6 +5,7 @@ import type { Outlook, Status } from './queries';
 const web: Status = { id: '', status: '', type: 'service', sid: 'vm:web', state: 'started' };
 const ready: Outlook = {
   summary: '',
+  armed: 1,
   ready: 1,
   problems: [],
   failures: [{ nodes: 'n1', quorate: 1, absorbed: 1, seconds: 27, resources: [] }],
