@@ -131,7 +131,7 @@ class OneNode(DaemonTest):
     def test_storage_unresponsive_and_workers_that_hang(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.d.put("/cluster/monitor", interval=3600)
-            self.write_config(NO_LOCAL + f"dir: st\n\tpath {fs.path}\n\tcontent images\n")
+            self.write_config(NO_LOCAL + f"dir: st\n\tpath {fs.path}\n\tcontent images\n\tis_mountpoint 1\n")
             wait_until(lambda: b'storaged_storage_volumes{' in self.d.request("GET", "/metrics").body, "the inspection is over", pause=0.05)
             self.assert_quiet()
             fs.hang()
@@ -250,7 +250,7 @@ class WithoutTarget(DaemonTest):
         """Starts a daemon that has a full storage, and that nobody asks for a round."""
         self.path = self.enterContext(tmpfs(self.tmp + "/fs", "10M"))
         run("fallocate", "-l", "9M", self.path + "/filler")
-        self.write_config(f"{NO_LOCAL}dir: st\n\tpath {self.path}\n\tcontent images\n")
+        self.write_config(f"{NO_LOCAL}dir: st\n\tpath {self.path}\n\tcontent images\n\tis_mountpoint 1\n")
         replace(self.root + "/etc/pve/priv/storaged/notifications.cfg", f"settings: monitor\n\tdelay 0\n{settings}")
         self.start_daemon(**kwargs)
 
