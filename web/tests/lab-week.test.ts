@@ -84,7 +84,7 @@ test('lose paths, and acknowledge the alarm', async ({ page }) => {
   await control('fault', 'path-down', 2, 2);
   const problem = problems(page)
     .getByRole('listitem')
-    .filter({ hasText: /ibm.*2 of 4/ });
+    .filter({ hasText: /n2 has lost paths/ });
   await press(button(problem, /^Acknowledge/).first());
   await see(problem, /Acknowledged/);
   await control('fault', 'path-up', 2, 2);
