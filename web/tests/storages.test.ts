@@ -171,8 +171,8 @@ test('a lost node keeps its last figures, and without quorum nothing can be chan
   await page.goto('/storage/images/drain');
   await see(page, 'The drain has stopped');
   await checkThemes(page, 'drain-of-lost-node');
-  const fences = { nodes: [{ node: 'n2', state: 'fenced', storages: [] }] };
-  await page.route('**/api2/**/cluster/fence', (route) => route.fulfill({ json: { data: fences } }));
+  const states = [{ node: 'n2', state: 'fenced', problems: [] }];
+  await page.route('**/api2/**/cluster/node-states', (route) => route.fulfill({ json: { data: states } }));
   await page.goto('/cluster');
   await see(row(page, 'n2'), 'Fenced');
   await checkThemes(page, 'fenced-node');
