@@ -157,7 +157,7 @@ static const Verb cluster_verbs[] = {
           .path = "/cluster/resources?type=node",
           .show = show_nodes,
           .subject = SUBJECT_NODES },
-        { .name = "node status",
+        { .name = "node check",
           .text = "Show whether each node answers, is fenced or is being separated, with its problems.",
           .flags = VERB_EXACT,
           .method = "GET",

@@ -8,7 +8,7 @@ test('a node whose storaged hangs does not answer', async ({ page }) => {
   await control('hang_n3', true);
   try {
     await see(page.getByRole('main').locator('.state').first(), 'storaged does not answer');
-    expect(await control('pvesm', 'node', 'status')).toMatch(/n3 +silent/);
+    expect(await control('pvesm', 'node', 'check')).toMatch(/n3 +silent/);
     await checkLooks(page, 'silent-node');
   } finally {
     await control('hang_n3', false);
@@ -24,7 +24,7 @@ test("a fenced node's storage is shown as fenced", async ({ page }) => {
   await see(page, 'sx refuses n3');
   await see(page, /has rebooted and rejoined/);
   expect(await page.getByText(/and has rebooted|Repair and start|has no export/).count()).toBe(0);
-  expect(await control('pvesm', 'node', 'status')).toMatch(/n3 +fenced/);
+  expect(await control('pvesm', 'node', 'check')).toMatch(/n3 +fenced/);
   await checkLooks(page, 'fenced-node');
 });
 
