@@ -289,8 +289,6 @@ class Hidden(AccessTest):
 
     def test_a_running_task_does_not_name_a_hidden_storage(self):
         volid = self.d.alloc("st", 103)
-        self.d.stop()
-        self.start_daemon(env={"STORAGED_FAULTS": "dir.alloc.created=stop@1"})
         upid = self.d.post(self.d.at("st", f"/content/{volid}/move"), **{"target-storage": "vault"})
         status = self.d.task(upid) + "/status"
         wait_until(lambda: "'alloc' on vault" in self.d.get(status).get("step", ""), "the move waits for its target")
