@@ -355,11 +355,29 @@ static void forget_history(json_object *entry)
                         json_object_object_del(row, "restored");
 }
 
+static int fail_incomplete(Job *j, const FencingState *fencing_state, const char *node, const StrList *storages,
+                           struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList open = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const bool has_majority = membership_is_majority(c->members) && !membership_get_split_option(c->members);
+
+        TRY(filter_proven(fencing_state, node, storages, false, &open, err));
+        AUTO(freep) char *names = strlist_join(&open, ", ");
+        alloc_check(names);
+        return error_set(err, -EBUSY,
+                         MSG(NODE_NOT_FENCED_FROM, "node '%s' is not fenced from %zu of %zu shared storages (%.400s): "
+                                                   "power it off%s, or remove the cause and fence it again"),
+                         node, open.n, storages->n, names,
+                         has_majority || schema_is_beside_pve(c->schema)
+                                 ? ""
+                                 : MSG(REMOVE_PVECM_DELNODE_FORCE, " and remove it with `pvecm delnode --force`"));
+}
+
 static int fence(Job *j, FencingState *fencing_state, const char *node, enum fence_kind kind,
                  struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
-        const Membership *members = job_get_core(j)->members;
         bool is_retry = kind == FENCE_KIND_RETRY || kind == FENCE_KIND_DUE, is_limited;
 
         if (kind == FENCE_KIND_NEW)
@@ -383,17 +401,7 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
         break_locks(j, node, &done, !is_limited && done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
         TRY(set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err));
-        if (done.n < storages.n)
-                return error_set(
-                        err, -EBUSY,
-                        MSG(NODE_NOT_FENCED_SHARED_STORAGES, "node '%s' is not fenced from %zu of %zu shared storages: "
-                                                             "power it off%s, or remove the cause and fence it again"),
-                        node, storages.n - done.n, storages.n,
-                        (membership_is_majority(members) && !membership_get_split_option(members)) ||
-                                        schema_is_beside_pve(job_get_core(j)->schema)
-                                ? ""
-                                : MSG(REMOVE_PVECM_DELNODE_FORCE, " and remove it with `pvecm delnode --force`"));
-        return 0;
+        return done.n < storages.n ? fail_incomplete(j, fencing_state, node, &storages, err) : 0;
 }
 
 /* --- unfencing: giving a node access to the storages again */
@@ -732,9 +740,10 @@ static int run_automatic(Job *j, void *data, json_object **ret, struct storaged_
 
 int job_fence_node_task(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
 {
+        /* A retry has no task of its own: the first task has told the cause, and the record has the latest one. */
         JobSpec spec = { .name = "fence",
                          .id = node,
-                         .has_task = true,
+                         .has_task = work != FENCE_NODE_AGAIN,
                          .is_sync = true,
                          .run = run_automatic,
                          .free_data = automatic_fence_free };
