@@ -470,6 +470,11 @@ static int host_check(Act *a)
         return 0;
 }
 
+static int check_rename(Act *a)
+{
+        return host_lvm_check_rename(a->host, arg(a, "device"), arg(a, "new-path"), a->err);
+}
+
 static int host_setup(Act *a)
 {
         return host_lvm_use_lockd(a->host, a->err);
@@ -868,6 +873,12 @@ static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST
 static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, P_SHARED, { 0 } };
 static const struct storaged_property p_extend[] = { P_VG, P_DEVICE, P_WIPE, { 0 } };
 static const struct storaged_property p_device[] = { P_VG, P_DEVICE, { 0 } };
+static const struct storaged_property p_rename[] = { P_DEVICE,
+                                                     { .name = "new-path",
+                                                       .type = STORAGED_PROPERTY_STRING,
+                                                       .flags = STORAGED_PROPERTY_REQUIRED,
+                                                       .description = "The path that the device would get." },
+                                                     { 0 } };
 static const struct storaged_property p_node[] = { { .name = "node-id",
                                                      .type = STORAGED_PROPERTY_STRING,
                                                      .flags = STORAGED_PROPERTY_REQUIRED,
@@ -931,6 +942,7 @@ static const struct {
         { "check-discard", check_discard },
         { "host-check", host_check },
         { "host-setup", host_setup },
+        { "check-rename", check_rename },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
         { "vg-reduce", vg_reduce, .is_changing = true },
@@ -999,6 +1011,7 @@ const struct storaged_action lvm_actions[] = {
         { "pv-resize", "Extend a volume group to the new size of its LUN.", SLOW, p_device },
         { "cut-off", "After the storage or its locks are lost: make all I/O of this node to the volume group fail.",
           SLOW, p_vg },
+        { "check-rename", "Check that LVM's filters accept a device under a new name.", READ, p_rename },
         { "dlm-awaited", "List the ids of the nodes for whose fencing DLM waits.", READ, p_none },
         { "dlm-unused", "Check that DLM locks no volume group or file system on this node.", READ, p_none },
         { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },

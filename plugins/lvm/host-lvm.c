@@ -99,12 +99,19 @@ static bool rejects(const struct dm_config_node *n)
         return false;
 }
 
+static struct dm_config_tree *parse_conf(const char *text)
+{
+        AUTO(freep) char *whole = NULL;
+
+        /* libdevmapper reports an error if a file contains only comments, so add a setting. */
+        return str_printf(&whole, "%s\nstoraged_was_here = 1\n", text) == 0 ? dm_config_from_string(whole) : NULL;
+}
+
 /* Reads the settings of one file, ignoring storaged's own block. */
 static void read_conf(const struct storaged_host *host, const char *name, HostLvm *h)
 {
         AUTO(dm_config_destroyp) struct dm_config_tree *tree = NULL;
         AUTO(freep) char *text = NULL;
-        AUTO(freep) char *whole = NULL;
         char *begin, *end = NULL;
         int r = read_text(host, name, &text);
 
@@ -119,9 +126,7 @@ static void read_conf(const struct storaged_host *host, const char *name, HostLv
                 h->has_devices_file = true;
                 h->scans_lvs = false;
         }
-        /* libdevmapper reports an error if a file contains only comments, so add a setting. */
-        r = str_printf(&whole, "%s\nstoraged_was_here = 1\n", text);
-        tree = r == 0 ? dm_config_from_string(whole) : NULL;
+        tree = parse_conf(text);
         if (!tree) {
                 (void) snprintf(h->error, sizeof(h->error),
                                 MSG(NOT_FORMAT_LVM_CONF, "%s doesn't have the format of lvm.conf(5)"), name);
@@ -179,6 +184,65 @@ void host_lvm_read(const struct storaged_host *host, HostLvm *ret)
         if (!h.has_list) /* without that file LVM uses all devices, regardless of its configuration */
                 h.has_devices_file = false;
         *ret = h;
+}
+
+/* Whether a rule such as "a|^/dev/sd|" applies to the path. LVM uses the same matcher. */
+static bool rule_matches(const char *rule, const char *path)
+{
+        const size_t length = strlen(rule);
+        struct dm_pool *pool = dm_pool_create("filter", 1024);
+        const char *pattern = pool && length > 3 ? dm_pool_strndup(pool, rule + 2, length - 3) : NULL;
+        struct dm_regex *regex = pattern ? dm_regex_create(pool, &pattern, 1) : NULL;
+        const bool matches = regex && dm_regex_match(regex, path) >= 0;
+
+        if (pool)
+                dm_pool_destroy(pool);
+        return matches;
+}
+
+/* The first rule that applies decides. */
+static bool filter_rejects(const struct dm_config_node *filter, const char *path)
+{
+        for (const struct dm_config_value *v = filter->v; v; v = v->next)
+                if (v->type == DM_CFG_STRING && rule_matches(v->v.str, path))
+                        return v->v.str[0] == 'r';
+        return false;
+}
+
+int host_lvm_check_rename(const struct storaged_host *host, const char *from, const char *to,
+                          struct storaged_error *err)
+{
+        static const char *const files[] = { LOCAL, CONF }; /* the first one that has a setting decides */
+        static const char *const settings[] = { "devices/global_filter", "devices/filter" };
+        bool is_decided[2] = { false, false };
+
+        dm_be_silent();
+        for (size_t i = 0; i < 2; i++) {
+                AUTO(freep) char *text = NULL;
+                const int r = read_text(host, files[i], &text);
+                AUTO(dm_config_destroyp) struct dm_config_tree *tree = parse_conf(text ?: "");
+
+                if (r < 0)
+                        return error_set(err, r, MSG(CANNOT_BE_READ, "%s can't be read: %s"), files[i], strerror(-r));
+                if (!tree)
+                        return error_set(err, -EPROTO,
+                                         MSG(NOT_FORMAT_LVM_CONF, "%s doesn't have the format of lvm.conf(5)"),
+                                         files[i]);
+                for (size_t k = 0; k < 2; k++) {
+                        const struct dm_config_node *filter = dm_config_tree_find_node(tree, settings[k]);
+
+                        if (!filter || is_decided[k])
+                                continue;
+                        is_decided[k] = true;
+                        if (filter_rejects(filter, to) && !filter_rejects(filter, from))
+                                return error_set(err, -EINVAL,
+                                                 MSG(LVM_FILTER_REJECTS_NAME,
+                                                     "LVM would lose the LUN, because %s in %s rejects %s: "
+                                                     "let it accept that name first"),
+                                                 filter->key, files[i], to);
+                }
+        }
+        return 0;
 }
 
 static int cannot_write(const struct storaged_host *host, const char *name, int r, struct storaged_error *err)

@@ -23,6 +23,8 @@ typedef struct HostLvm {
 void host_lvm_read(const struct storaged_host *host, HostLvm *ret);
 /* Whether the devices file has the physical volume with this UUID. */
 bool host_lvm_lists(const struct storaged_host *host, const char *pv_uuid);
+/* Fails if a filter accepts a device under the path `from`, but would reject it under the path `to`. */
+int host_lvm_check_rename(const struct storaged_host *host, const char *from, const char *to, STORAGED_ERR);
 /* Makes LVM use the devices file, which must exist. */
 int host_lvm_limit(const struct storaged_host *host, STORAGED_ERR);
 /* Sets use_lvmlockd = 1 in lvmlocal.conf, unless it is in effect. Fails if that file turns it off. */

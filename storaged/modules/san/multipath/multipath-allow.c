@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
+#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/action.h"
 #include "modules/san/lun/lun-cluster.h"
@@ -220,14 +221,40 @@ static void forget_extras(Job *j, Allow *a, const ClusterLock *lock)
                 warn(a, "%s", why.text);
 }
 
+/* A filter in lvm.conf often accepts LUNs by their names. Under another name, their volume group would vanish. */
+static int check_lvm_filters(Job *j, json_object *lun, const char *alias, struct storaged_error *err)
+{
+        AUTO(freep) char *path = xasprintf("/dev/mapper/%s", alias);
+
+        json_object_object_foreach (json_get(lun, "nodes"), node, view) {
+                const char *device = json_get_string(view, "device");
+                const JobAction question = { .type = VOLUME_GROUP_PLUGIN,
+                                             .action = "check-rename",
+                                             .node = node,
+                                             .is_question = true,
+                                             .args = { { "device", device }, { "new-path", path } } };
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                if (device)
+                        TRY(job_act(j, &question, &answers, err));
+        }
+        return 0;
+}
+
 static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
 {
         AUTO_JSON *matrix = NULL;
-        int r = a->alias ? job_luns(j, a->wwid, 0, &matrix, err) : 0;
-        json_object *lun = matrix ? luns_find_in(matrix, a->wwid) : NULL;
 
-        return r < 0 || str_eq(json_get_string(lun, "name"), a->alias) ? r
-                                                                       : job_lun_check_guests(j, lun, LUN_RENAMED, err);
+        if (!a->alias)
+                return 0;
+        TRY(job_luns(j, a->wwid, 0, &matrix, err));
+        json_object *lun = luns_find_in(matrix, a->wwid);
+        if (!lun || str_eq(json_get_string(lun, "name"), a->alias))
+                return 0;
+        TRY(job_lun_check_guests(j, lun, LUN_RENAMED, err));
+        const bool has_group =
+                str_eq(json_get_string(lun, "content"), "pv") || json_count_rows(json_get(lun, "partitions")) > 0;
+        return has_group ? check_lvm_filters(j, lun, a->alias, err) : 0;
 }
 
 /* Changes multipath.cfg under its lock. Returns 1 if the file was changed, and 0 if it needed no change. */
