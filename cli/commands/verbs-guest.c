@@ -208,6 +208,7 @@ static const Verb guest_verbs[] = {
         { .name = "guest disk add",
           .text = "Give a libvirt guest a new disk, or an existing volume.",
           .arguments = "guest",
+          .omits = "dry-run",
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/disks",

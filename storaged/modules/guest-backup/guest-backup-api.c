@@ -122,7 +122,8 @@ static int run_restore(Job *j, Request *r, json_object **ret, struct storaged_er
         TRY(guest_restore_check(r->core, &spec, err));
         (void) guest_backup_name_parse(spec.volid, &name);
         job_rename(j, NULL, spec.name ?: name.guest);
-        TRY(job_become_task(j, &(TaskSpec) { r->user, spec.storage }, err));
+        if (!spec.is_dry_run)
+                TRY(job_become_task(j, &(TaskSpec) { r->user, spec.storage }, err));
         return job_guest_restore(j, &spec, ret, err);
 }
 
@@ -141,6 +142,7 @@ static const ParamSpec restore_params[] = {
         OPTION(RestoreSpec, is_disks_only, "disks-only", PARAM_BOOLEAN, "Only create the disks, and define no guest."),
         OPTION(RestoreSpec, disks, "include-disks", PARAM_STRING, "With disks-only: only these disks, such as vda.",
                .flags = PARAM_LIST),
+        OPTION(RestoreSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Change nothing, and answer with the warnings."),
         OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
         { 0 },
 };

@@ -184,10 +184,8 @@ static int define(Job *j, Restore *x, bool is_dry_run, struct storaged_error *er
         TRY(job_domain_call(j, "backup-define", NULL, args, &answer, err));
         if (!is_dry_run)
                 warn_of_host_resources(j, answer);
-        if (json_get(answer, "lacks")) {
-                x->lacks = xstrdup(json_get_string(answer, "lacks"));
-                job_log(j, "warning: the guest will not start on this node yet: %s", x->lacks);
-        }
+        if (json_get(answer, "lacks"))
+                str_assign(&x->lacks, json_get_string(answer, "lacks"));
         return 0;
 }
 
@@ -217,8 +215,6 @@ static int define_under_lock(Job *j, Restore *x, struct storaged_error *err)
         TRY(define(j, x, false, err));
         (void) fault_point("restore.defined");
         grant_disks(j, x);
-        VEC_EACH (slot, &x->backup.manifest.excluded)
-                job_log(j, "warning: the guest lacks its disk %s, which was excluded from the backup", *slot);
         return 0;
 }
 
@@ -418,6 +414,30 @@ static int create_guest(Job *j, Restore *x, Leftovers *leftovers, struct storage
         return 0;
 }
 
+/* Lists the warnings that are known before anything is copied. */
+static json_object *list_warnings(const Restore *x)
+{
+        json_object *warnings = json_array();
+
+        VEC_EACH (slot, &x->backup.manifest.excluded) {
+                AUTO(freep)
+                char *text = xasprintf(MSG(RESTORED_GUEST_LACKS_DISK,
+                                           "the guest lacks its disk %s, which was excluded from the backup"),
+                                       *slot);
+
+                if (!x->spec->disks)
+                        json_array_append(warnings, json_string(text));
+        }
+        if (x->lacks) {
+                AUTO(freep)
+                char *text = xasprintf(MSG(RESTORED_GUEST_WONT_START, "the guest will not start on this node yet: %s"),
+                                       x->lacks);
+
+                json_array_append(warnings, json_string(text));
+        }
+        return warnings;
+}
+
 static json_object *describe_result(const Restore *x)
 {
         json_object *disks = json_array();
@@ -437,6 +457,13 @@ int job_guest_restore(Job *j, const RestoreSpec *spec, json_object **ret, struct
         int r;
 
         TRY(prepare(j, &x, err));
+        AUTO_JSON *warnings = list_warnings(&x);
+        if (spec->is_dry_run) {
+                *ret = JSON_OBJECT(J_VALUE("warnings", TAKE(warnings)));
+                return 0;
+        }
+        JSON_EACH (warning, warnings)
+                job_log(j, "warning: %s", json_object_get_string(warning));
         TRY(job_leftovers_of_restore(j, x.name, spec->is_disks_only ? NULL : x.uuid, &x.volids, &leftovers, err));
         r = create_guest(j, &x, &leftovers, err);
         job_leftovers_settle(j, &leftovers, r);

@@ -13,6 +13,7 @@ typedef struct RestoreSpec {
         const char *format; /* NULL: the storage's default, or qcow2 if a disk was that */
         uint32_t vmid;      /* the number in the names of the volumes; 0: one that nobody uses */
         bool is_disks_only; /* the guest is not defined */
+        bool is_dry_run;    /* nothing changes, and the result is {"warnings"} */
         int64_t bwlimit;    /* as in LimitSpec */
 } RestoreSpec;
 

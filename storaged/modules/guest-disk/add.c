@@ -22,6 +22,7 @@
 #include "modules/libvirt/new-disk.h"
 #include "modules/move/file.h"
 #include "wire/json-literal.h"
+#include "wire/json-rows.h"
 #include "wire/traits.h"
 
 #define SERIAL_LENGTH 16 /* virtio shows at most 20 characters */
@@ -33,6 +34,7 @@ typedef struct Addition {
         DiskIdentity identity;
         bool is_temporary; /* the disk is read-only, and goes when the guest stops */
         ClusterLock *turn; /* keeps this node's other guests from getting the same existing volume */
+        json_object *warnings; /* what is known before anything changes */
         bool is_created, is_activated;
         bool may_be_attached; /* libvirt was asked, and has not refused */
 } Addition;
@@ -42,7 +44,15 @@ static void addition_deinit(Addition *a)
         free(a->slot);
         free(a->volid);
         json_object_put(a->place);
+        json_object_put(a->warnings);
         cluster_lock_releasep(&a->turn);
+}
+
+/* Takes `text`. */
+static void add_warning(Addition *a, char *text)
+{
+        json_array_append(a->warnings, json_string(text));
+        free(text);
 }
 
 /* --- getting the volume */
@@ -186,7 +196,7 @@ static bool has_disk(const Guest *g, const char *slot)
  * A copy of one of the guest's disks has the same file systems, with the same UUIDs, so the guest might boot from it
  * or mount it instead of the original.
  */
-static int limit_copy(Job *j, const DiskEdit *e, Addition *a, struct storaged_error *err)
+static int limit_copy(const DiskEdit *e, Addition *a, struct storaged_error *err)
 {
         if (a->spec->is_forced || !str_eq(a->identity.guest_uuid, e->uuid) || !has_disk(e->guest, a->identity.slot))
                 return 0;
@@ -198,10 +208,9 @@ static int limit_copy(Job *j, const DiskEdit *e, Addition *a, struct storaged_er
                             "give --replace %s, start the guest to attach it read-only, or give --force"),
                         a->volid, a->identity.slot, a->identity.slot);
         a->is_temporary = true;
-        job_log(j,
-                "warning: volume '%s' is a copy of the guest's disk %s, so it is read-only, and goes when the guest "
-                "stops",
-                a->volid, a->identity.slot);
+        add_warning(a, xasprintf(MSG(COPY_IS_READ_ONLY, "volume '%s' is a copy of the guest's disk %s, so it is "
+                                                        "read-only, and goes when the guest stops"),
+                                 a->volid, a->identity.slot));
         return 0;
 }
 
@@ -294,28 +303,33 @@ static void undo(Job *j, const Addition *a)
                 job_log(j, "warning: volume '%s' stays: %s", a->volid, why.text);
 }
 
-static void warn_if_local(Job *j, const char *volid)
+static void warn_if_local(const Core *c, Addition *a)
 {
-        AUTO(freep) char *id = xstrndup(volid, strcspn(volid, ":"));
-        const Core *c = job_get_core(j);
+        const char *volid = a->spec->volid;
+        AUTO(freep) char *id = volid ? xstrndup(volid, strcspn(volid, ":")) : xstrdup(a->spec->storage);
         const StorageConfig *s = config_find(c->config, id);
 
         if (s && !s->is_shared && membership_is_cluster(c->members))
-                job_log(j, "warning: storage '%s' is not shared, so the guest can't fail over", id);
+                add_warning(a, xasprintf(MSG(LOCAL_DISK_ENDS_FAILOVER,
+                                             "storage '%s' is not shared, so the guest can't fail over"),
+                                         id));
+}
+
+static void warn_of_bus(Addition *a)
+{
+        const char *bus = json_get_string(a->place, "bus"), *usual = json_get_string(a->place, "usual-bus");
+
+        if (!str_eq(bus, usual))
+                add_warning(a, xasprintf(MSG(DISK_ON_OTHER_BUS, "the disk is on %s, for which the guest needs a "
+                                                                "driver, because its bus %s can't take another disk now"),
+                                         bus, usual));
 }
 
 static void log_result(Job *j, const DiskEdit *e, const Addition *a)
 {
-        const char *bus = json_get_string(a->place, "bus"), *usual = json_get_string(a->place, "usual-bus");
-
         job_log(j, "attached volume '%s' to guest %s as %s", a->volid, e->guest->id, a->slot);
         job_log(j, "the guest may name it otherwise: find the serial number %s in its /dev/disk/by-id",
                 a->identity.serial);
-        if (!str_eq(bus, usual))
-                job_log(j,
-                        "warning: the disk is on %s, for which the guest needs a driver, because its bus %s can't take "
-                        "another disk now",
-                        bus, usual);
 }
 
 /* --- putting a volume in the place of a disk */
@@ -362,6 +376,8 @@ static int replace_disk(Job *j, DiskEdit *e, Addition *a, struct storaged_error 
         TRY(check_replaceable(e, disk, err));
         a->slot = xstrdup(disk->slot);
         TRY(take_existing_volume(j, e, a, err));
+        if (a->spec->is_dry_run)
+                return 0;
         const int r = switch_source(j, e, a, disk, err);
         if (r < 0) {
                 undo(j, a);
@@ -379,8 +395,15 @@ static int append_disk(Job *j, DiskEdit *e, Addition *a, struct storaged_error *
 {
         TRY(job_edit_call(j, e, "plug-name", json_empty_object(), &a->place, err));
         a->slot = xstrdup(json_get_string(a->place, "disk"));
-        TRY(a->spec->volid ? take_existing_volume(j, e, a, err) : create_volume(j, e, a, err));
-        TRY(limit_copy(j, e, a, err));
+        warn_of_bus(a);
+        if (a->spec->volid) {
+                TRY(take_existing_volume(j, e, a, err));
+                TRY(limit_copy(e, a, err));
+        }
+        if (a->spec->is_dry_run)
+                return 0;
+        if (!a->spec->volid)
+                TRY(create_volume(j, e, a, err));
         choose_serial(e, a);
         const int r = attach(j, e, a, err);
         if (r < 0) {
@@ -394,9 +417,14 @@ static int append_disk(Job *j, DiskEdit *e, Addition *a, struct storaged_error *
 int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(addition_deinit) Addition a = { spec };
+        AUTO(addition_deinit) Addition a = { spec, .warnings = json_array() };
 
         TRY(spec->replaced ? replace_disk(j, e, &a, err) : append_disk(j, e, &a, err));
+        warn_if_local(job_get_core(j), &a);
+        if (spec->is_dry_run) {
+                *ret = JSON_OBJECT(J_VALUE("warnings", TAKE(a.warnings)));
+                return 0;
+        }
         /* Only warn, because a client that got an error would add another disk. The publishing is repeated anyway. */
         if (job_edit_publish(j, e, &why) < 0)
                 job_log(j, "warning: the other nodes don't know the new disk yet: %s", why.text);
@@ -405,7 +433,8 @@ int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, st
         job_disk_identity_write(j, a.volid, &a.identity);
         if (!e->guest->is_running)
                 job_edit_release(j, a.volid);
-        warn_if_local(j, a.volid);
+        JSON_EACH (warning, a.warnings)
+                job_log(j, "warning: %s", json_object_get_string(warning));
         *ret = JSON_OBJECT(J_STRING("disk", a.slot), J_STRING("volid", a.volid), J_TEXT("serial", a.identity.serial));
         return 0;
 }

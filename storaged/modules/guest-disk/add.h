@@ -10,8 +10,9 @@ typedef struct AddSpec {
         uint64_t size;
         const char *replaced; /* the disk whose place `volid` takes, or NULL */
         bool is_forced;       /* a copy of one of the guest's disks is attached like any other volume */
+        bool is_dry_run;
         const char *user;
 } AddSpec;
 
-/* Returns {"disk", "volid"}. */
+/* Returns {"disk", "volid"}. A dry run changes nothing, and returns {"warnings"}. */
 int job_disk_add(Job *j, DiskEdit *e, const AddSpec *spec, json_object **ret, struct storaged_error *err);

@@ -89,7 +89,8 @@ static int run_add(Job *j, Request *r, json_object **ret, struct storaged_error 
         TRY(begin_edit(j, r, &edit, err));
         TRY(read_add_spec(r, &spec, err));
         job_rename(j, NULL, edit.guest->id);
-        TRY(job_become_task(j, &(TaskSpec) { .user = r->user }, err));
+        if (!spec.is_dry_run)
+                TRY(job_become_task(j, &(TaskSpec) { .user = r->user }, err));
         return job_disk_add(j, &edit, &spec, ret, err);
 }
 
@@ -110,6 +111,7 @@ static const ParamSpec add_params[] = {
                .max_length = 1024),
         OPTION(AddSpec, is_forced, "force", PARAM_BOOLEAN,
                "Attach a copy of one of the guest's disks writable, and for good."),
+        OPTION(AddSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Change nothing, and answer with the warnings."),
         { 0 },
 };
 
