@@ -13,7 +13,7 @@ STORAGE = "/nodes/{}/storage/{}"
 WITHOUT_A_PAGE = {
     "hooks, units, the plugin for Proxmox VE and joining nodes call it, not people": [
         "POST /nodes/{}/ha-adopt", "POST /nodes/{}/ha-gate", "POST /nodes/{}/ha-shutdown", "POST /nodes/{}/migrate",
-        f"POST {STORAGE}/chain", f"POST {STORAGE}/handoff", f"POST {STORAGE}/deactivate", f"POST {STORAGE}/release",
+        f"POST {STORAGE}/chain", f"POST {STORAGE}/handoff", f"POST {STORAGE}/release",
         f"POST {STORAGE}/room", f"DELETE {STORAGE}/room", f"POST {STORAGE}/prepare-merge", f"POST {STORAGE}/prepare-rollback",
         f"POST {STORAGE}/announce-change", "POST /nodes/{}/guests/copy",
         "POST /cluster/config/admit/{}", "POST /cluster/config/nodes/{}", "POST /nodes/{}/guests/hook", "POST /storage/{}/announce"],
@@ -27,7 +27,7 @@ WITHOUT_A_PAGE = {
         "POST /cluster/config/reload", "POST /nodes/{}/config/check", "POST /nodes/{}/monitor/check"],
     "it overrides a safeguard or repairs a disaster, with docs/operate.md at hand": [
         "PUT /cluster/config/quorum", "POST /cluster/config-backup", "POST /cluster/config/certificates", "POST /cluster/vgs/{}/accept",
-        "POST /cluster/separate/{}/release", f"POST {STORAGE}/share", f"POST {STORAGE}/unshare",
+        f"POST {STORAGE}/share", f"POST {STORAGE}/unshare",
         f"POST {STORAGE}/finish-merge"],
     "it belongs to installing packages on the nodes": [
         "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],

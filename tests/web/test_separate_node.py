@@ -33,9 +33,12 @@ class Separation(SeparateTest, Scene):
         self.conf(200, n2).unlink()
         self.d.delete("/storage/second")
 
+    def do_hold_volume(self):
+        self.node.d.pvesm("activate", self.node.d.alloc("sh", 300))
+
     def do_check_separated(self):
         wait_until(lambda: self.status()["phase"] == "isolate" and self.status()["state"] != "running", "isolate has ended", PATIENCE, 0.5)
-        self.check_separated()
+        self.check_separated(left=["sh:300/vm-300-disk-0.raw"])
 
     def test_separate(self):
         self.let_root_log_in(self.nodes[0])

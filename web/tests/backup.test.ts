@@ -1,6 +1,6 @@
 // Each test builds on those before. The scene is in tests/web/test_backup.py.
 import type { Page } from 'playwright-core';
-import { act, add, close, dialog, send, submit } from './forms';
+import { act, add, close, dialog, send, submit, takeResult } from './forms';
 import { checkThemes, control, expect, logIn, test } from './harness';
 import { choose, press } from './keyboard';
 import { button, region, see } from './locate';
@@ -35,12 +35,14 @@ test('an administrator restores the disks, and root the guest', async ({ page, v
   await openBackup(page, 'Restore');
   await see(dialog(page), 'Only root');
   await submit(page, { Storage: 'two' });
+  expect(await takeResult(page)).toMatch(/vda\s+two:.*vdb\s+two:/s);
   expect(await control('api', 'GET', '/nodes/localhost/storage/two/content')).toHaveLength(3);
 
   await logIn(visitor, 'root@pam');
   await visitor.goto('/backup');
   await openBackup(visitor, 'Restore');
   await submit(visitor, { Storage: 'two', 'New name': 'web2' });
+  expect(await takeResult(visitor)).toContain('The guest web2 is restored');
   expect(await control('virsh', 'list', '--all', '--name')).toContain('web2');
 });
 

@@ -73,3 +73,10 @@ export async function takeSecret(page: Page) {
   await close(page);
   return secret;
 }
+
+/** Waits for the dialog that tells the outcome, closes it, and returns its text. */
+export async function takeResult(page: Page) {
+  const text = await dialog(page).locator('.outcome').innerText();
+  await close(page);
+  return text;
+}

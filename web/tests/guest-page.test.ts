@@ -1,6 +1,6 @@
 // Each test builds on those before. The scene is in tests/web/test_guest_page.py.
 import type { Page } from 'playwright-core';
-import { act, add, dialog, fill, open, submit } from './forms';
+import { act, add, dialog, fill, open, submit, takeResult } from './forms';
 import { checkThemes, control, expect, logIn, test } from './harness';
 import { press, type } from './keyboard';
 import { button, gone, link, region, rowWith, see } from './locate';
@@ -34,6 +34,7 @@ test('a disk is added, enlarged, detached, attached again and destroyed', async 
   await control('allow_hotplug');
   await act(page, 'web', 'Start');
   await add(page, 'Add a disk', { Storage: 'two', 'Size (GiB)': '0.5' });
+  expect(await takeResult(page)).toContain('as its disk vdc');
   await see(disk, '512 MiB');
   const volume = await link(disk, /^two:/).innerText();
   await act(page, 'vdc', 'Resize', { 'Grow by (GiB)': '1' });
@@ -45,7 +46,8 @@ test('a disk is added, enlarged, detached, attached again and destroyed', async 
   await act(page, 'vdc', 'Detach…');
   await gone(disk);
   expect(await control('pvesm', 'list', 'two')).toContain(volume);
-  await add(page, 'Attach a volume', { 'Volume ID': volume });
+  await add(page, 'Attach a volume', { Volume: volume });
+  expect(await takeResult(page)).toContain(volume);
   await open(page, 'vdc', 'Detach and destroy');
   await fill(page, { 'Type vdc to confirm': 'vd' });
   await see(dialog(page), `${volume} is destroyed`);

@@ -197,6 +197,7 @@ static int cut_off(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         if (r < 0)
                 (void) separation_found(
                         s, MSG(SOME_STORAGES_NEED_NODE_ACCESS, "some storages need the node's access revoked by hand"));
+        row->is_by_hand = r < 0;
         free(TAKE(row->cut_off));
         row->cut_off = xasprintf("%s: %s", r < 0 ? MSG(TO_DO_BY_HAND, "to do by hand") : proof.method,
                                  r < 0 ? err->text : proof.text);
@@ -209,6 +210,7 @@ static int let_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
         int r = job_cutoff_undo(j, s->node, row->id, err);
 
         free(TAKE(row->cut_off));
+        row->is_by_hand = false;
         return r == -EOPNOTSUPP ? 0 : r;
 }
 

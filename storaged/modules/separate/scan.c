@@ -249,11 +249,12 @@ static int check_lease(void *scan, const char *node, const char *volid)
         Scan *v = scan;
         const SeparateVolume *row = find_volume(&v->plan.volumes, volid);
 
-        if (str_eq(node, v->core->node) && !(row && row->action == ACTION_MOVE))
-                finding_add(&v->plan, FINDING_VOLUME_HELD,
-                            MSG(VOLUME_ACTIVE_NODE_DISK,
-                                "volume '%s' is active on node '%s', but is not a disk of its guests"),
-                            volid, v->core->node);
+        if (!str_eq(node, v->core->node) || (row && row->action == ACTION_MOVE))
+                return 0;
+        finding_add(&v->plan, FINDING_VOLUME_HELD,
+                    MSG(VOLUME_ACTIVE_NODE_DISK, "volume '%s' is active on node '%s', but is not a disk of its guests"),
+                    volid, v->core->node);
+        v->plan.blockers.items[v->plan.blockers.n - 1].volid = xstrdup(volid);
         return 0;
 }
 

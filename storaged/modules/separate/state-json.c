@@ -64,6 +64,7 @@ const JsonField separate_storage_fields[] = {
         JSON_STRINGS(SeparateStorage, wwids, "wwids", JSON_IF(SeparateStorage, has_wwids)),
         JSON_STRING(SeparateStorage, released, "released"),
         JSON_STRING(SeparateStorage, cut_off, "cut_off"),
+        JSON_BOOL(SeparateStorage, is_by_hand, "by_hand"),
         JSON_REST(SeparateStorage, rest),
         { 0 },
 };
@@ -85,6 +86,7 @@ static const JsonField finding_fields[] = {
         JSON_STRING(SeparateFinding, code, "code", JSON_REQUIRED),
         JSON_STRING(SeparateFinding, text, "text", JSON_REQUIRED),
         JSON_STRING(SeparateFinding, remedy, "remedy", JSON_REQUIRED),
+        JSON_STRING(SeparateFinding, volid, "volid"),
         { 0 },
 };
 

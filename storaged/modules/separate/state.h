@@ -38,6 +38,7 @@ typedef struct SeparateStorage {
         StrList shared_with;      /* the other nodes that may use the storage; set only in a plan */
         StrList wwids;            /* the LUNs of `vg` */
         char *released, *cut_off; /* how the storage was released and cut off, as text for people */
+        bool is_by_hand;          /* the administrator has to revoke the node's access */
         json_object *rest;
 } SeparateStorage;
 
@@ -105,6 +106,7 @@ enum finding_code {
  */
 typedef struct SeparateFinding {
         char *code, *text, *remedy;
+        char *volid; /* the volume that the remedy applies to, or NULL */
 } SeparateFinding;
 
 typedef struct SeparateGuest {

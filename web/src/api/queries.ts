@@ -1,5 +1,6 @@
 // What the server knows is cached by path. Events mark paths as changed (live.ts).
 import {
+  hashKey,
   QueryClient,
   queryOptions,
   useMutation,
@@ -7,6 +8,7 @@ import {
   useQuery,
   type UseQueryOptions,
 } from '@tanstack/react-query';
+import { useState } from 'react';
 import { type ApiError, type Params, request } from './client';
 
 export const queryClient = new QueryClient({
@@ -60,13 +62,28 @@ export function refresh(matches: (route: string) => boolean = () => true) {
   }
 }
 
-/** There are no optimistic updates: things are what the daemon says they are. */
-export const useChange = <Result, Argument = void>(
+/**
+ * There are no optimistic updates: things are what the daemon says they are.
+ * A change is not sent again while it is under way. A double click is faster than the page can disable its button.
+ */
+export function useChange<Result, Argument = void>(
   change: (argument: Argument) => Promise<Result>,
   onDone?: (result: Result) => void,
-) =>
-  useMutation<Result, ApiError, Argument>({
+) {
+  const [underWay] = useState(() => new Set<string>());
+  const mutation = useMutation<Result, ApiError, Argument>({
     mutationFn: change,
     onSuccess: (result) => onDone?.(result),
-    onSettled: () => refresh((route) => route !== '/schema'),
+    onSettled(_result, _error, argument) {
+      underWay.delete(hashKey([argument]));
+      refresh((route) => route !== '/schema');
+    },
   });
+  const mutate: typeof mutation.mutate = (...args) => {
+    const key = hashKey([args[0]]);
+    if (underWay.has(key)) return;
+    underWay.add(key);
+    mutation.mutate(...args);
+  };
+  return { ...mutation, mutate };
+}

@@ -86,4 +86,17 @@ export const word = catalogue({
   select: ['Select {name}', '{name} auswählen', '选择 {name}', 'Вибрати {name}'],
   selectAll: ['Select all', 'Alle auswählen', '全选', 'Вибрати все'],
   free: ['{size} free', '{size} frei', '可用 {size}', 'вільно {size}'],
+  done: ['Done', 'Erledigt', '已完成', 'Виконано'],
+  doneWithWarnings: [
+    'Done, with warnings',
+    'Erledigt, mit Warnungen',
+    '已完成，但有警告',
+    'Виконано з попередженнями',
+  ],
+  logUnread: [
+    'The task’s log could not be read, so its warnings are unknown.',
+    'Das Protokoll der Aufgabe war nicht lesbar, daher sind ihre Warnungen unbekannt.',
+    '无法读取任务日志，因此其警告未知。',
+    'Не вдалося прочитати журнал завдання, тому його попередження невідомі.',
+  ],
 });

@@ -1,6 +1,6 @@
 // An action that is not possible stays visible and focusable, and says why.
 import MoreIcon from '@patternfly/react-icons/dist/esm/icons/ellipsis-v-icon';
-import { type ReactNode, useRef, useState } from 'react';
+import { type MouseEvent, type ReactNode, useRef, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
 import {
   Button,
@@ -28,14 +28,22 @@ export function ActionButton({
   const button = useRef<HTMLButtonElement>(null);
   // The reason may arrive after the focus, which the tooltip itself would miss.
   const [hasFocus, setFocus] = useState(false);
+
+  /** By the second click of a double click, the button may stand for the next step, such as "Continue anyway". */
+  function click(event: MouseEvent<HTMLButtonElement>) {
+    if (event.detail > 1) event.preventDefault();
+    else if (to) navigate(to);
+    else props.onClick?.(event);
+  }
+
   return (
     <>
       <Button
         ref={button}
-        onClick={to ? () => navigate(to) : undefined}
         onFocus={({ target }) => setFocus(target.matches(':focus-visible'))}
         onBlur={() => setFocus(false)}
         {...props}
+        onClick={click}
         isAriaDisabled={!!obstacle || props.isLoading || props.isAriaDisabled}
         aria-description={obstacle}
       />

@@ -1,10 +1,13 @@
-import { type ReactNode, useId, useState } from 'react';
+import { type ReactNode, useId, useRef, useState } from 'react';
 import { useChange } from '../api';
 import { word } from '../i18n/words';
 import { Button, Modal, ModalBody, ModalHeader } from '../pf';
+import { RunningTask } from '../views/tasks/running-task';
 import { ActionButton } from './actions';
 import { TextField } from './field';
 import { ApiForm } from './form';
+import { showResult } from './manage/result';
+import { type Follow, Outcome, useFollower, Warnings } from './outcome';
 import { SameAs } from './same-as';
 
 /** A result of `run` that leaves the dialog open, because the user has to read something first. */
@@ -14,7 +17,12 @@ interface Props {
   title: string;
   /** The button's label: the verb and the thing. */
   verb: string;
-  run: () => Promise<unknown>;
+  /** The dialog follows the task that this returns. Work of several requests passes each answer to `follow`. */
+  run: (follow: Follow) => Promise<unknown>;
+  /** What to tell about the result. Without that and without new warnings, the dialog just closes. */
+  tell?: (result: never) => ReactNode;
+  /** Warnings that are known beforehand. They are not repeated afterwards. */
+  warnings?: string[];
   onClose: () => void;
   /** It cannot be undone: Cancel has the focus. */
   danger?: boolean;
@@ -30,6 +38,8 @@ export function Dialog({
   title,
   verb,
   run,
+  tell,
+  warnings: known = [],
   onClose,
   danger,
   typeToConfirm,
@@ -39,14 +49,37 @@ export function Dialog({
 }: Props) {
   const id = useId();
   const [typed, setTyped] = useState('');
-  const change = useChange(run);
+  const [ofFailure, setOfFailure] = useState<string[]>([]);
+  const { upid, collect } = useFollower();
+  const isDismissed = useRef(false);
+  const change = useChange(work);
   const prompt = word('typeToConfirm', { name: typeToConfirm });
   const reason = obstacle ?? (typeToConfirm && typed !== typeToConfirm ? prompt : undefined);
   const isDangerous = danger || !!typeToConfirm;
 
+  /** The outcome gets a dialog of its own, because this one goes with the row of a removed volume. */
+  async function work() {
+    const said = new Set<string>();
+    const follow = collect(said);
+    const news = () => [...said].filter((text) => !known.includes(text));
+    const result = await follow(run(follow)).catch((error: unknown) => {
+      setOfFailure(news());
+      throw error;
+    });
+    if (result === STAY_OPEN || isDismissed.current) return result;
+    const told = tell?.(result as never);
+    if (told || news().length > 0)
+      showResult(title.replace(/\?$/, ''), <Outcome warnings={news()}>{told}</Outcome>);
+    return result;
+  }
+
   function submit() {
-    if (!reason && !change.isPending)
-      change.mutate(undefined, { onSuccess: (result) => result !== STAY_OPEN && onClose() });
+    if (!reason) change.mutate(undefined, { onSuccess: (result) => result !== STAY_OPEN && onClose() });
+  }
+
+  function dismiss() {
+    isDismissed.current = true;
+    onClose();
   }
 
   return (
@@ -54,7 +87,7 @@ export function Dialog({
       isOpen
       variant="small"
       aria-labelledby={id}
-      onEscapePress={() => onClose()}
+      onEscapePress={dismiss}
       elementToFocus={danger && !typeToConfirm ? '#dialog-cancel' : undefined}
     >
       <ModalHeader title={title} labelId={id} titleIconVariant={isDangerous ? 'warning' : undefined} />
@@ -66,6 +99,8 @@ export function Dialog({
           onEdit={() => change.isError && change.reset()}
         >
           {children}
+          <Warnings of={change.isError ? [...known, ...ofFailure] : known} />
+          {upid && <RunningTask upid={upid} />}
           {typeToConfirm && (
             <TextField name="confirmation" label={prompt} value={typed} onChange={setTyped} />
           )}
@@ -80,7 +115,7 @@ export function Dialog({
           >
             {verb}
           </ActionButton>
-          <Button id="dialog-cancel" variant="link" onClick={() => onClose()}>
+          <Button id="dialog-cancel" variant="link" onClick={dismiss}>
             {word(change.isPending ? 'close' : 'cancel')}
           </Button>
         </div>

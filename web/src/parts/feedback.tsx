@@ -11,7 +11,7 @@ export function errorText(error: Error): string {
 }
 
 /** Shows as code what the server has put between backticks. */
-const withCode = (text: string) =>
+export const Sentence = ({ text = '' }: { text?: string }) =>
   text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part));
 
 export function ErrorNote({ error }: { error?: Error | null }) {
@@ -19,7 +19,9 @@ export function ErrorNote({ error }: { error?: Error | null }) {
   return (
     error && (
       <div className="error-note" role="alert">
-        <StateText state="failed">{withCode(errorText(error))}</StateText>
+        <StateText state="failed">
+          <Sentence text={errorText(error)} />
+        </StateText>
       </div>
     )
   );

@@ -1,12 +1,10 @@
 import { type ReactNode, useState } from 'react';
-import { ApiError, finished } from '../../api';
-import { reasonText } from '../../i18n/reasons';
+import { ApiError } from '../../api';
 import { word } from '../../i18n/words';
-import { RunningTask } from '../../views/tasks/running-task';
 import type { Action } from '../actions';
 import { Dialog, STAY_OPEN } from '../dialog';
 import { openDialog } from '../dialog-host';
-import { StateText } from '../state';
+import { type Follow, warningsOf } from '../outcome';
 import { Inputs } from './input';
 import {
   changedValues,
@@ -34,6 +32,8 @@ export interface FormSpec {
   deletes?: boolean;
   /** If the answer names a task, the dialog follows it. */
   run: (params: Values, values: Values) => Promise<unknown>;
+  /** What to tell about the result. */
+  tell?: (result: never, values: Values) => ReactNode;
   /** The route has a dry run that answers with `warnings`. They are shown first, and the user confirms again. */
   warns?: boolean;
   /** The first words after `pvesm`; the fields give the others. */
@@ -53,6 +53,11 @@ function blamePassword(error: unknown, fields: Field[]): never {
   throw own && isRefused ? new ApiError(400, error.message, { [own.name]: m('wrongPassword') }) : error;
 }
 
+/** A node of the previous release may lack the dry run. Its warnings then come with the result. */
+function unlessUnknown(error: unknown) {
+  if (!(error instanceof ApiError && 'dry-run' in error.fields)) throw error;
+}
+
 function throwReworded(error: unknown, reword: FormSpec['reword']): never {
   if (!(error instanceof ApiError)) throw error;
   const text = reword?.(error.english);
@@ -62,7 +67,6 @@ function throwReworded(error: unknown, reword: FormSpec['reword']): never {
 export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const { title, verb, intro, fields = [], current, derive, deletes, command, check } = props;
   const [edits, setEdits] = useState<Values>({});
-  const [upid, setUpid] = useState<string>();
   const [warned, setWarned] = useState<{ about: string; warnings: string[] }>();
   const initial = initialValues(fields, current);
   const values = { ...initial, ...edits };
@@ -71,6 +75,10 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const changes = changedValues(paramsOf(values), current && paramsOf(initial));
   const params = deletes ? withDeletes(changes) : changes;
   const missing = used.find(({ name, isRequired }) => isRequired && !values[name]);
+  const objection = used
+    .map(({ name, objection }) => values[name] && objection?.(values[name]))
+    .find(Boolean);
+  const unsendable = missing ? m('missing', { name: missing.label }) : (objection ?? check?.(values));
   const isUnchanged = current && used.every(({ name }) => values[name] === initial[name]);
 
   const about = JSON.stringify(values);
@@ -78,26 +86,24 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
 
   async function hasNewWarnings() {
     if (!props.warns || warnings.length > 0) return false;
-    const trial = (await props.run({ ...params, 'dry-run': '1' }, values)) as { warnings: string[] };
-    setWarned({ about, warnings: trial.warnings });
-    return trial.warnings.length > 0;
+    const found = warningsOf(await props.run({ ...params, 'dry-run': '1' }, values).catch(unlessUnknown));
+    setWarned({ about, warnings: found });
+    return found.length > 0;
   }
 
-  async function run() {
+  async function run(follow: Follow) {
     if (await hasNewWarnings()) return STAY_OPEN;
-    const answer = await props.run(params, values).catch((error: unknown) => blamePassword(error, used));
-    setUpid(typeof answer === 'string' && answer.startsWith('UPID:') ? answer : undefined);
-    await finished(answer);
+    return follow(props.run(params, values).catch((error: unknown) => blamePassword(error, used)));
   }
 
   return (
     <Dialog
       {...props}
       verb={warnings.length > 0 ? m('anyway') : (verb ?? (current ? m('save') : title))}
-      run={() => run().catch((error: unknown) => throwReworded(error, props.reword))}
-      obstacle={
-        isUnchanged ? m('unchanged') : missing ? m('missing', { name: missing.label }) : check?.(values)
-      }
+      warnings={warnings}
+      tell={(result) => props.tell?.(result, values)}
+      run={(follow) => run(follow).catch((error: unknown) => throwReworded(error, props.reword))}
+      obstacle={isUnchanged ? m('unchanged') : unsendable}
       command={command && ['pvesm', ...command, ...commandWords(fields, values, params)]}
     >
       {typeof intro === 'string' ? <p>{intro}</p> : intro}
@@ -108,12 +114,6 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
           onChange={(edit) => setEdits((others) => ({ ...others, ...edit }))}
         />
       )}
-      {warnings.map((text) => (
-        <p key={text} role="alert">
-          <StateText state="warning">{reasonText(text)}</StateText>
-        </p>
-      ))}
-      {upid && <RunningTask upid={upid} />}
     </Dialog>
   );
 }

@@ -22,6 +22,8 @@ export interface Field {
   isAdvanced?: boolean;
   /** Two of these share a line. */
   isHalf?: boolean;
+  /** Says what is wrong with a value that is not empty. The form can't be sent then. */
+  objection?: (value: string) => string | undefined;
   when?: (values: Values) => boolean;
 }
 
@@ -42,8 +44,16 @@ export function initialValues(fields: Field[], current: object = {}): Values {
 export const fieldsInUse = (fields: Field[], values: Values, isEdit: boolean) =>
   fields.filter(({ when, isKey }) => !(isEdit && isKey) && (when?.(values) ?? true));
 
+/** A pasted line often has blanks around it. In a password or a file, they count. */
+function textOf({ name, kind }: Field, values: Values) {
+  const text = values[name] ?? '';
+  return kind === undefined || kind === 'number' ? text.trim() : text;
+}
+
 export const sentValues = (fields: Field[], values: Values): Values =>
-  Object.fromEntries(fields.filter(({ isLocal }) => !isLocal).map(({ name }) => [name, values[name] ?? '']));
+  Object.fromEntries(
+    fields.filter(({ isLocal }) => !isLocal).map((field) => [field.name, textOf(field, values)]),
+  );
 
 /** What differs from `before`, so that an edit leaves alone what somebody else has changed meanwhile. */
 export const changedValues = (values: Values, before: Values = {}): Values =>

@@ -1,9 +1,10 @@
 import { useState } from 'react';
-import { finished, path, request, useObstacle } from '../../api';
+import { path, request, useObstacle } from '../../api';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { TextField } from '../../parts/field';
+import type { Follow } from '../../parts/outcome';
 import { t } from './texts';
 
 /** Creates a pool for RBD in the node's own Ceph cluster. */
@@ -12,8 +13,8 @@ export function CreatePool({ node, onCreated }: { node: string; onCreated: (pool
   const [isOpen, setOpen] = useState(false);
   const [name, setName] = useState('');
 
-  async function create() {
-    await finished(request('POST', path`/nodes/${node}/ceph/pool`, { name }));
+  async function create(follow: Follow) {
+    await follow(request('POST', path`/nodes/${node}/ceph/pool`, { name }));
     onCreated(name);
   }
 

@@ -3,52 +3,13 @@ import { dateTime, size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
 import { Issues } from '../../parts/issues';
-import {
-  type Field,
-  formAction,
-  type FormSpec,
-  ItemList,
-  m,
-  named,
-  oneOf,
-  removeAction,
-} from '../../parts/manage';
+import { formAction, ItemList, m, removeAction } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import type { Guest } from '../guests/queries';
-import { BackupState, tellExcluded } from './backup-state';
-import { type Backup, useBackups, useStorageNames } from './queries';
+import { BackupState } from './backup-state';
+import { type Backup, backupLabel, useBackups, useStorageNames } from './queries';
+import { restoreForm } from './restore';
 import { t } from './texts';
-
-const labelOf = ({ name, ctime = 0 }: Backup) => `${name}, ${dateTime(ctime)}`;
-
-/** Only root may define a guest, so the others always get just the disks. */
-function restoreForm(backup: Backup, storages: string[], isRoot: boolean): FormSpec {
-  const { volid, nodes } = backup;
-  const rootFields: Field[] = [
-    { name: 'disks-only', label: t('disksOnly'), kind: 'flag' },
-    {
-      name: 'name',
-      label: t('newName'),
-      help: t('newNameHelp'),
-      when: (values) => values['disks-only'] === '0',
-    },
-  ];
-  return {
-    title: t('restore'),
-    intro: [tellExcluded(backup), t(isRoot ? 'restoreHelp' : 'restoreDisksHelp')].join(' ').trim(),
-    fields: [
-      { name: 'node', label: word('node'), options: named(nodes), isLocal: true },
-      { name: 'storage', label: word('storage'), options: oneOf(storages), isRequired: true },
-      ...(isRoot ? rootFields : []),
-    ],
-    run: (params, { node = '' }) =>
-      request('POST', path`/nodes/${node}/guests/restore`, {
-        ...params,
-        ...(!isRoot && { 'disks-only': '1' }),
-        volume: volid,
-      }),
-  };
-}
 
 /** Without `guest`, it lists the backups of all libvirt guests. Proxmox VE verifies and restores its own. */
 export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] }) {
@@ -66,13 +27,19 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
     } = backup;
     const why = obstacle({ privilege: 'Datastore.Allocate', path: `/storage/${storage}` });
     return [
-      formAction(why, restoreForm(backup, targets, isRoot)),
-      formAction(why, {
-        title: t('verify'),
-        intro: t('verifyHelp'),
-        run: () => request('POST', path`/nodes/${node}/storage/${storage}/content/${volid}/verify`),
-      }),
-      removeAction(why, labelOf(backup), {
+      formAction(why, restoreForm(backup, targets, isRoot), t('restore')),
+      formAction(
+        why,
+        {
+          title: `${t('verify')}: ${backupLabel(backup)}`,
+          verb: t('verify'),
+          intro: t('verifyHelp'),
+          run: () => request('POST', path`/nodes/${node}/storage/${storage}/content/${volid}/verify`),
+          tell: () => t('intact'),
+        },
+        t('verify'),
+      ),
+      removeAction(why, backupLabel(backup), {
         intro: t('removeHelp'),
         run: () => request('DELETE', path`/nodes/${node}/storage/${storage}/content/${volid}`),
       }),
@@ -85,7 +52,7 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
         title={t('backups')}
         query={{ data: backups, error: null }}
         rowKey={({ name, ctime, volid, nodes }) => `${name} ${ctime} ${volid} ${nodes[0]}`}
-        rowName={labelOf}
+        rowName={backupLabel}
         columns={[
           { title: m('guest'), cell: ({ name, notes }) => <Named name={name} what={notes} /> },
           { title: t('time'), cell: ({ ctime }) => ctime && dateTime(ctime) },

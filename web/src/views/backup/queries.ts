@@ -1,5 +1,6 @@
 import { path, useApi, useApiEach, useCluster } from '../../api';
 import type { Definition, Volume } from '../../api/types';
+import { dateTime } from '../../i18n/format';
 import { type Guest, labelOf } from '../guests/queries';
 
 /** No event tells that a backup has become due. */
@@ -11,6 +12,8 @@ export interface Backup extends Volume {
   /** The online nodes that can read it. The first one has listed it. */
   nodes: string[];
 }
+
+export const backupLabel = ({ name, ctime = 0 }: Backup) => `${name}, ${dateTime(ctime)}`;
 
 export function useStorages(content: string) {
   const { data = [] } = useApi<Definition[]>('/storage');
@@ -50,6 +53,7 @@ export function useBackups(guest?: Guest) {
       return name === undefined ? [] : [{ ...volume, ...place, name }];
     }),
   );
+  backups.sort((a, b) => (b.ctime ?? 0) - (a.ctime ?? 0));
   return {
     backups: backups.length === 0 && answers.some(({ isPending }) => isPending) ? undefined : backups,
     unlisted: places.flatMap((place, index) => {

@@ -121,6 +121,24 @@ export const t = catalogue({
     '将读取整个备份并与其校验和比对。',
     'Усю копію буде прочитано й звірено з контрольними сумами.',
   ],
+  intact: [
+    'The backup is intact: all its data matches the checksums.',
+    'Die Sicherung ist intakt: Alle Daten stimmen mit den Prüfsummen überein.',
+    '备份完好：所有数据均与校验和一致。',
+    'Копія ціла: усі дані збігаються з контрольними сумами.',
+  ],
+  guestRestored: [
+    'The guest {name} is restored, and stopped.',
+    'Der Gast {name} ist wiederhergestellt und gestoppt.',
+    '客户机 {name} 已恢复，当前处于停止状态。',
+    'Машину {name} відновлено; її зупинено.',
+  ],
+  disksRestored: [
+    'To use a restored disk, choose “Attach a volume” on the page of a guest.',
+    'Um eine wiederhergestellte Disk zu nutzen, wählen Sie auf der Seite eines Gastes „Volume anhängen“.',
+    '要使用恢复的磁盘，请在客户机页面上选择“附加卷”。',
+    'Щоб скористатися відновленим диском, виберіть «Під’єднати том» на сторінці машини.',
+  ],
   removeHelp: [
     'All files of this backup are deleted.',
     'Alle Dateien dieser Sicherung werden gelöscht.',

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { finished, path, request, useObstacle } from '../../api';
+import { path, request, useObstacle } from '../../api';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
@@ -51,7 +51,7 @@ function CreatePool({ storage, onClose }: Props) {
       verb={t('create')}
       onClose={onClose}
       command={command('add', name, params)}
-      run={() => finished(request('POST', `${CEPH}/pool`, { name, ...params }))}
+      run={() => request('POST', `${CEPH}/pool`, { name, ...params })}
     >
       <TextField name="name" label={word('name')} value={name} onChange={setName} isRequired />
       <ApplicationField value={application} onChange={setApplication} />
@@ -106,7 +106,7 @@ export function EditPool({ pool, storage, onClose }: Props & { pool: Pool }) {
       typeToConfirm={isRaised && !refusal ? pool.pool_name : undefined}
       danger={Number(size) < pool.size || Number(minimum) < pool.min_size}
       command={command('set', pool.pool_name, params)}
-      run={() => finished(request('PUT', poolRoute(pool.pool_name), params))}
+      run={() => request('PUT', poolRoute(pool.pool_name), params)}
     >
       {pool.type === 'replicated' && (
         <TextField
@@ -141,7 +141,7 @@ export function RemovePool({ pool: { pool_name: name, objects }, storage, onClos
       typeToConfirm={name}
       onClose={onClose}
       command={command('remove', name, { storage })}
-      run={() => finished(request('DELETE', poolRoute(name), { storage }))}
+      run={() => request('DELETE', poolRoute(name), { storage })}
     >
       <p>{t('removeHelp', { n: objects })}</p>
     </Dialog>

@@ -4,22 +4,25 @@ import type { Schema } from '../../api/types';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
-import { type Field, formAction, type FormSpec, oneOf, type Values } from '../../parts/manage';
+import { type Field, formAction, type FormSpec, oneOf } from '../../parts/manage';
 import { useStorages } from '../backup/queries';
 import { sizeParam } from '../storage/size-param';
 import { t as storageText } from '../storage/texts';
 import { splitList } from '../storages/names';
-import { storageOf } from './disks';
+import { addition, disksRoute, openAttachDialog } from './attach';
+import { formatField, storageOf } from './disks';
 import { aclPathOf, type Guest, labelOf } from './queries';
 import { t } from './texts';
 
 type Disk = Schema<'GuestDisk'>;
 
-const disksRoute = ({ node, id }: Guest) => path`/nodes/${node}/qemu/${id}/disks`;
-
-const sizeField = (label: string): Field => ({ name: 'gibibytes', label, isRequired: true, isLocal: true });
-const checkSize = ({ gibibytes = '' }: Values) =>
-  sizeParam(gibibytes) ? undefined : storageText('invalidSize');
+const sizeField = (label: string): Field => ({
+  name: 'gibibytes',
+  label,
+  isRequired: true,
+  isLocal: true,
+  objection: (text) => (sizeParam(text) ? undefined : storageText('invalidSize')),
+});
 
 const addForm = (guest: Guest, storages: string[]): FormSpec => ({
   title: t('addDisk'),
@@ -27,19 +30,10 @@ const addForm = (guest: Guest, storages: string[]): FormSpec => ({
   fields: [
     { name: 'storage', label: word('storage'), options: oneOf(storages), isRequired: true },
     sizeField(t('sizeInGib')),
+    formatField(),
   ],
-  check: checkSize,
   derive: ({ gibibytes = '' }) => ({ size: sizeParam(gibibytes) ?? '' }),
-  command: ['guest', 'disk', 'add', guest.id],
-  run: (params) => request('POST', disksRoute(guest), params),
-});
-
-const attachForm = (guest: Guest): FormSpec => ({
-  title: t('attachVolume'),
-  intro: t('attachVolumeHelp', { name: labelOf(guest) }),
-  fields: [{ name: 'volume', label: storageText('volumeId'), isRequired: true }],
-  command: ['guest', 'disk', 'add', guest.id],
-  run: (params) => request('POST', disksRoute(guest), params),
+  ...addition(guest),
 });
 
 // The forms send the volume that they show, because the name of a disk may pass to another volume while a dialog is open.
@@ -47,7 +41,6 @@ const resizeForm = (guest: Guest, disk: Disk): FormSpec => ({
   title: t('resizeDisk', { disk: disk.key }),
   intro: disk.size !== undefined && storageText('currentSize', { size: size(disk.size) }),
   fields: [sizeField(storageText('growBy'))],
-  check: checkSize,
   derive: ({ gibibytes = '' }) => ({ size: `+${sizeParam(gibibytes) ?? ''}` }),
   run: (params) => request('PUT', disksRoute(guest) + path`/${disk.volume ?? disk.key}`, params),
 });
@@ -82,7 +75,11 @@ export function useDiskActions(guest: Guest): { buttons?: Action[]; actions?: (d
   const usable = storages.filter((storage) => !deniedOn(storage));
   return {
     buttons: [
-      formAction(denied, attachForm(guest)),
+      {
+        label: `${t('attachVolume')}…`,
+        obstacle: denied,
+        run: () => openAttachDialog(guest, usable),
+      },
       formAction(denied ?? (usable.length > 0 ? undefined : t('noStorage')), addForm(guest, usable)),
     ],
     actions(disk) {

@@ -315,6 +315,38 @@ export const t = catalogue({
     '请选择两个不同的节点',
     'Виберіть два різні вузли',
   ],
+  bestFormat: ['Automatic', 'Automatisch', '自动', 'Автоматично'],
+  diskAdded: [
+    '{name} now has {volume} as its disk {disk}.',
+    '{name} hat jetzt {volume} als Disk {disk}.',
+    '{name} 现在将 {volume} 用作磁盘 {disk}。',
+    '{name} тепер має {volume} як диск {disk}.',
+  ],
+  noUnusedVolume: [
+    'No volume is unused',
+    'Kein Volume ist unbenutzt',
+    '没有未使用的卷',
+    'Немає невикористаних томів',
+  ],
+  inPlaceOf: ['In place of', 'Anstelle von', '替换', 'Замість'],
+  inPlaceOfHelp: [
+    'The volume of the replaced disk stays.',
+    'Das Volume der ersetzten Disk bleibt erhalten.',
+    '被替换磁盘的卷将保留。',
+    'Том заміненого диска залишиться.',
+  ],
+  asFurtherDisk: [
+    'None: add it as a further disk',
+    'Keiner: als weitere Disk hinzufügen',
+    '不替换：作为新增磁盘',
+    'Жодного: додати як ще один диск',
+  ],
+  attachCopy: [
+    'Attach it writable, even if it is a copy of one of the guest’s disks',
+    'Beschreibbar anhängen, auch wenn es eine Kopie einer Disk des Gastes ist',
+    '即使它是客户机某个磁盘的副本，也以可写方式挂接',
+    'Приєднати для запису, навіть якщо це копія одного з дисків машини',
+  ],
 });
 
 export const diskText = catalogue({

@@ -1,18 +1,18 @@
 import { useState } from 'react';
-import { finished, path, request, useApi, useCluster } from '../../api';
+import { path, request, useApi, useCluster } from '../../api';
 import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { Dialog } from '../../parts/dialog';
 import { Loaded } from '../../parts/feedback';
 import { SelectField, TextField } from '../../parts/field';
 import { inKibibytes } from '../../parts/manage/model';
+import type { Follow } from '../../parts/outcome';
 import { StateText } from '../../parts/state';
 import { Checkbox } from '../../pf';
 import { filled } from '../add/values';
 import { t as storageText } from '../storage/texts';
 import type { DialogProps } from '../storage/volume-dialogs';
 import { shortName } from '../storages/names';
-import { RunningTask } from '../tasks/running-task';
 import { type Target, Targets } from './targets';
 import { t } from './texts';
 
@@ -104,14 +104,14 @@ export function Move(props: DialogProps) {
   const [format, setFormat] = useState('');
   const { node, route, plan } = usePlan(props, format);
   const { target, setStorage, fields, options, destroys, obstacle } = useChoices(format, plan.data);
-  const [upid, setUpid] = useState<string>();
+  const [isMoving, setMoving] = useState(false);
   const storage = target?.storage;
   const flags = Object.entries(useCluster().nodes.length > 1 ? { ...options, node } : options);
 
-  async function run() {
+  async function run(follow: Follow) {
     const started = await request<string>('POST', route, { 'target-storage': storage, ...options });
-    setUpid(started);
-    await finished(started).finally(() => setUpid(undefined));
+    setMoving(true);
+    return follow(started).finally(() => setMoving(false));
   }
 
   return (
@@ -121,7 +121,7 @@ export function Move(props: DialogProps) {
       run={run}
       onClose={onClose}
       obstacle={site.obstacle('Datastore.Allocate') ?? obstacle}
-      typeToConfirm={destroys && !upid ? shortName(volume) : undefined}
+      typeToConfirm={destroys && !isMoving ? shortName(volume) : undefined}
       command={[
         'pvesm',
         'move',
@@ -130,11 +130,8 @@ export function Move(props: DialogProps) {
         ...flags.flatMap(([name, value]) => [`--${name}`, value]),
       ]}
     >
-      {upid ? (
-        <>
-          <p role="status">{t('continues')}</p>
-          <RunningTask upid={upid} />
-        </>
+      {isMoving ? (
+        <p role="status">{t('continues')}</p>
       ) : (
         <>
           <Loaded query={plan}>

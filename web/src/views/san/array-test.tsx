@@ -53,9 +53,7 @@ function BeginDialog({ lun, nodes, onClose }: Props & { onClose: () => void }) {
       title={t('begin')}
       verb={t('begin')}
       run={() =>
-        finished(
-          request('POST', '/cluster/lun-tests', { wwid, confirm: wwid, nodes: nodes?.join(','), hold }),
-        )
+        request('POST', '/cluster/lun-tests', { wwid, confirm: wwid, nodes: nodes?.join(','), hold })
       }
       onClose={onClose}
       typeToConfirm={wwidEnd(lun)}

@@ -81,7 +81,8 @@ function Remove({ lun, onClose }: DialogProps) {
 export function useLunActions() {
   const obstacle = useObstacle()(MODIFY);
   const [open, setOpen] = useState<{ Form: typeof Rename; lun: Lun }>();
-  const change = useChange((run: () => Promise<unknown>) => run());
+  const allowing = useChange((wwid: string) => allow(wwid));
+  const resizing = useChange((wwid: string) => startJob('PUT', wwid));
 
   function actionsOf(lun: Lun): Action[] {
     const inUse = lun.storages?.length ? t('inUse', { storages: list(lun.storages) }) : undefined;
@@ -90,8 +91,8 @@ export function useLunActions() {
       ...(isFree(lun)
         ? [{ label: t('useThis'), obstacle, run: () => navigate(path`/storage/add/lun?wwid=${lun.wwid}`) }]
         : []),
-      ...(lacksMap ? [{ label: t('allow'), obstacle, run: () => change.mutate(() => allow(lun.wwid)) }] : []),
-      { label: t('resize'), obstacle, run: () => change.mutate(() => startJob('PUT', lun.wwid)) },
+      ...(lacksMap ? [{ label: t('allow'), obstacle, run: () => allowing.mutate(lun.wwid) }] : []),
+      { label: t('resize'), obstacle, run: () => resizing.mutate(lun.wwid) },
       { label: t('rename'), obstacle, run: () => setOpen({ Form: Rename, lun }) },
       {
         label: t('remove'),
@@ -103,7 +104,7 @@ export function useLunActions() {
   }
   const feedback = (
     <>
-      <ErrorNote error={change.error} />
+      <ErrorNote error={allowing.error ?? resizing.error} />
       {open && <open.Form lun={open.lun} onClose={() => setOpen(undefined)} />}
     </>
   );

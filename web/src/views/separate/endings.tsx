@@ -1,8 +1,9 @@
-// The two ways to end a separation: take everything back, or isolate the node.
+// The two ways to end a separation: take everything back, or isolate the node and release its LUNs.
 import { useState } from 'react';
-import { finished, request, useCluster } from '../../api';
+import { path, request, useCluster } from '../../api';
 import { ActionButton } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
+import { formAction } from '../../parts/manage';
 import type { Separation } from './model';
 import { separationPath, useSeparateObstacle } from './queries';
 import { commandLabel, t } from './texts';
@@ -44,7 +45,7 @@ export function Endings({ separation }: { separation: Separation }) {
           danger
           typeToConfirm={confirm}
           obstacle={obstacles[command]}
-          run={() => finished(request('POST', `${separationPath(node)}/${command}`, { confirm }))}
+          run={() => request('POST', `${separationPath(node)}/${command}`, { confirm })}
           onClose={() => setOpen(undefined)}
           command={['pvesm', 'separate', command, node]}
         >
@@ -52,5 +53,21 @@ export function Endings({ separation }: { separation: Separation }) {
         </Dialog>
       )}
     </>
+  );
+}
+
+/** The last step, after the node has left. */
+export function Release({ node }: { node: string }) {
+  const { label, run, obstacle } = formAction(useSeparateObstacle(), {
+    title: commandLabel('release'),
+    intro: t('releaseWarning', { node }),
+    typeToConfirm: node,
+    command: ['separate', 'release', node, '--confirm', node],
+    run: () => request('POST', path`/cluster/separate/${node}/release`, { confirm: node }),
+  });
+  return (
+    <ActionButton obstacle={obstacle} onClick={run}>
+      {label}
+    </ActionButton>
   );
 }

@@ -4,6 +4,7 @@ import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Issues } from '../../parts/issues';
+import { isFinished } from './model';
 import { separationPath, useSeparateObstacle, useSeparations } from './queries';
 import { t } from './texts';
 
@@ -19,7 +20,7 @@ export function SeparateButton({ node }: { node: string }) {
 
 /** All unfinished separations, or that of one node. */
 export function OpenSeparations({ node: only }: { node?: string }) {
-  const open = useSeparations().data?.filter(({ state }) => state !== 'done') ?? [];
+  const open = useSeparations().data?.filter((separation) => !isFinished(separation)) ?? [];
   return (
     <Issues
       issues={open

@@ -1,11 +1,12 @@
 import { finished, request, useChange } from '../../api';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton, ActionMenu } from '../../parts/actions';
-import { ErrorNote } from '../../parts/feedback';
+import { ErrorNote, Sentence } from '../../parts/feedback';
 import { SameAs } from '../../parts/same-as';
 import { StateText } from '../../parts/state';
 import { RunningTask } from '../tasks/running-task';
-import type { Phase, Separation } from './model';
+import { Release } from './endings';
+import { awaitsRelease, type Phase, type Separation } from './model';
 import { separationPath, useSeparateObstacle } from './queries';
 import { commandLabel, stageState, t } from './texts';
 
@@ -16,7 +17,8 @@ const REPEATABLE: Partial<Record<Phase, Phase[]>> = {
   isolate: ['move', 'detach', 'verify'],
 };
 
-function Situation({ separation: { node, state, phase, next, error } }: { separation: Separation }) {
+function Situation({ separation }: { separation: Separation }) {
+  const { node, state, phase, next, error } = separation;
   const command = commandLabel(phase);
   switch (state) {
     case 'running':
@@ -29,8 +31,9 @@ function Situation({ separation: { node, state, phase, next, error } }: { separa
       );
     case 'done':
       return (
-        <StateText state="ok">
+        <StateText state={awaitsRelease(separation) ? 'pending' : 'ok'}>
           <b>{t('done', { node })}</b>
+          {awaitsRelease(separation) && <p>{t('next', { command: commandLabel('release') })}</p>}
           <p>{t('afterwards', { node })}</p>
         </StateText>
       );
@@ -47,7 +50,9 @@ function Situation({ separation: { node, state, phase, next, error } }: { separa
           <b>
             {stageState(state)}: {command}
           </b>
-          <p>{reasonText(error)}</p>
+          <p>
+            <Sentence text={reasonText(error)} />
+          </p>
         </StateText>
       );
   }
@@ -73,6 +78,11 @@ export function NextStep({ separation }: { separation: Separation }) {
       {state === 'running' && <RunningTask upid={upid} />}
       {!isBusy && run.error?.message !== reasonText(separation.error) && <ErrorNote error={run.error} />}
       {isRetry && next === 'prepare' && <p>{t('reenter')}</p>}
+      {awaitsRelease(separation) && (
+        <div className="ways">
+          <Release node={node} />
+        </div>
+      )}
       {next && (
         <>
           <div className="ways">

@@ -1,26 +1,58 @@
+import { finished } from '../../api';
+import type { Schema } from '../../api/types';
 import { duration, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ErrorNote, Loading } from '../../parts/feedback';
+import { formAction } from '../../parts/manage';
 import { Fact } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { Button } from '../../pf';
 import type { Trial } from '../add/trial';
+import { deactivateForm } from '../storage/deactivate';
 import { guestLabel } from '../storages/names';
 import type { Plan } from './model';
 import { stageTitle, t } from './texts';
 
-function Findings({ plan: { blockers, warnings } }: { plan: Plan }) {
+type Finding = Schema<'SeparateFinding'>;
+
+/** The button that does what a finding's remedy says. */
+function Remedy({
+  finding: { code, volid },
+  node,
+  onDone,
+}: {
+  finding: Finding;
+  node: string;
+  onDone: () => void;
+}) {
+  if (code !== 'VOLUME_HELD' || !volid) return null;
+  const form = deactivateForm(volid, node);
+  const { label, run } = formAction(undefined, {
+    ...form,
+    run: (...args) => finished(form.run(...args)).finally(onDone),
+  });
+  return (
+    <div>
+      <Button variant="secondary" size="sm" onClick={run}>
+        {label}
+      </Button>
+    </div>
+  );
+}
+
+function Findings({ plan: { node, blockers, warnings }, onChange }: { plan: Plan; onChange: () => void }) {
   return (
     <>
       {blockers.length === 0 && <StateText state="ok">{t('noBlockers')}</StateText>}
-      {[...blockers, ...warnings].map(({ text, remedy }, index) => (
+      {[...blockers, ...warnings].map((finding, index) => (
         <StateText
           key={index}
           state={index < blockers.length ? 'failed' : 'warning'}
-          why={reasonText(remedy)}
+          why={!finding.volid && reasonText(finding.remedy)}
         >
-          {reasonText(text)}
+          {reasonText(finding.text)}
+          <Remedy finding={finding} node={node} onDone={onChange} />
         </StateText>
       ))}
     </>
@@ -54,7 +86,7 @@ export const PlanPanel = ({ trial: { data, error, isRunning, repeat } }: { trial
     {isRunning && <Loading />}
     {!isRunning && data && (
       <>
-        <Findings plan={data} />
+        <Findings plan={data} onChange={repeat} />
         <Facts plan={data} />
       </>
     )}

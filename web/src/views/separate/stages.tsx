@@ -1,5 +1,6 @@
-import { size } from '../../i18n/format';
+import { list, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
+import { Sentence } from '../../parts/feedback';
 import { StateIcon } from '../../parts/state';
 import { type Separation, type Stage, stagesOf } from './model';
 import { stageHelp, stageState, stageTitle, t } from './texts';
@@ -9,6 +10,11 @@ function describe({ name, state, steps }: Stage, separation: Separation): string
   const { node, storage, guests, bytes } = separation;
   const volumes = separation.volumes.filter(({ action }) => action !== 'stay');
   const values = { node, storage, guests, size: size(bytes), all: volumes.length };
+  if (name === 'release') return [t('releaseHelp', { node, storages: list(separation.reserved ?? []) })];
+  if (state === 'warning')
+    return separation.storages
+      .filter(({ by_hand }) => by_hand)
+      .map(({ storage, cut_off }) => `${storage}: ${reasonText(cut_off ?? '')}`);
   if (name === 'plan' || state === 'pending') return [stageHelp(name, values)];
   const moved = volumes.filter((v) => v.target && !v.returned && (v.action !== 'copy' || state === 'ok'));
   if (name === 'move') return [t('moved', { ...values, n: moved.length })];
@@ -35,7 +41,7 @@ export function Stages({ separation }: { separation: Separation }) {
             <small>{stageState(stage.state)}</small>
             {describe(stage, separation).map((line, position) => (
               <p key={position} className="dim">
-                {line}
+                <Sentence text={line} />
               </p>
             ))}
           </div>

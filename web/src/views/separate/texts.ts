@@ -12,6 +12,7 @@ export const stageTitle = catalogue({
   ],
   verify: ['Verify', 'Prüfen', '验证', 'Перевірити'],
   isolate: ['Isolate', 'Isolieren', '隔离', 'Ізолювати'],
+  release: ['Release the LUNs', 'LUNs freigeben', '释放 LUN', 'Звільнити LUN'],
 });
 
 export const commandLabel = catalogue({
@@ -26,6 +27,7 @@ export const stageState = catalogue({
   failed: ['Failed', 'Fehlgeschlagen', '失败', 'Не вдалося'],
   interrupted: ['Interrupted', 'Unterbrochen', '已中断', 'Перервано'],
   pending: ['Pending', 'Ausstehend', '待执行', 'Очікує'],
+  warning: ['Needs your action', 'Erfordert Ihr Eingreifen', '需要手动操作', 'Потребує вашої дії'],
 });
 
 export const stageHelp = catalogue({
@@ -244,5 +246,17 @@ export const t = catalogue({
     'Prüfen Sie diese Seite auf beiden Systemen. Entziehen Sie {node} die LUNs des Clusters, und ändern Sie Passwörter, API-Token und Ceph-Schlüssel, die er nicht mehr kennen soll.',
     '请在双方查看此页面。取消集群 LUN 到 {node} 的映射，并更改它不应再知道的密码、API 令牌和 Ceph 密钥。',
     'Перевірте цю сторінку з обох сторін. Від’єднайте LUN кластера від {node} і змініть паролі, токени API та ключі Ceph, яких він більше не повинен знати.',
+  ],
+  releaseHelp: [
+    'The LUNs of {storages} are still reserved against {node}. Unmap them from {node} on the array, and then release them.',
+    'Die LUNs von {storages} sind noch gegen {node} reserviert. Entziehen Sie sie {node} am Array, und geben Sie sie dann frei.',
+    '{storages} 的 LUN 仍对 {node} 保留。请先在阵列上取消它们到 {node} 的映射，然后释放。',
+    'LUN сховищ {storages} ще зарезервовано проти {node}. Від’єднайте їх від {node} на масиві, а потім звільніть.',
+  ],
+  releaseWarning: [
+    'Make sure that {node} no longer sees these LUNs: the cluster can’t check that any more. Afterwards, nothing else keeps {node} from writing to them.',
+    'Stellen Sie sicher, dass {node} diese LUNs nicht mehr sieht: Der Cluster kann das nicht mehr prüfen. Danach hindert {node} nichts anderes mehr daran, auf sie zu schreiben.',
+    '请确认 {node} 已看不到这些 LUN：集群无法再检查这一点。释放之后，将没有其他措施阻止 {node} 写入它们。',
+    'Переконайтеся, що {node} більше не бачить цих LUN: кластер уже не може цього перевірити. Після цього ніщо інше не завадить {node} писати на них.',
   ],
 });

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { ApiError, finished, request, useApi } from '../../api';
+import { ApiError, request, useApi } from '../../api';
 import type { Answer, Definition } from '../../api/types';
 import { dateTime } from '../../i18n/format';
 import { ActionButton } from '../../parts/actions';
@@ -56,7 +56,7 @@ function Prune({ site, onClose }: { site: Site; onClose: () => void }) {
     // A backup that was made meanwhile would push out one that the user saw as kept.
     if (doomedOf(await request<Marks>('GET', route, params)).some((volid) => !doomed.includes(volid)))
       throw new ApiError(409, t('previewChanged'));
-    await finished(request('DELETE', route, params));
+    return request('DELETE', route, params);
   }
 
   return (

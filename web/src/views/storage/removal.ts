@@ -1,7 +1,7 @@
 import { useEffect } from 'react';
 import { lastVolumeEvent } from '../../api/events';
 import type { Volume } from '../../api/types';
-import type { Site } from './site';
+import { isTemplate, type Site } from './site';
 
 /** The name of a removed volume is given to the next new one, often before the list is read again. */
 export function useOnRemoval({ storage, status }: Site, volumes: Volume[], onRemoval: () => void) {
@@ -15,3 +15,7 @@ export function useOnRemoval({ storage, status }: Site, volumes: Volume[], onRem
     }),
   );
 }
+
+/** A template can only be removed after its linked clones. */
+export const clonesFirst = (volumes: Volume[]) =>
+  volumes.toSorted((a, b) => Number(isTemplate(a)) - Number(isTemplate(b)));

@@ -1,4 +1,4 @@
-import { finished, path, request, useApiEach } from '../../api';
+import { path, request, useApiEach } from '../../api';
 import type { Volume } from '../../api/types';
 import { dateTime, size } from '../../i18n/format';
 import { word } from '../../i18n/words';
@@ -26,9 +26,7 @@ function LastBackup({ vmid }: { vmid: number }) {
 }
 
 export const removeVolume = (site: Site, volume: Volume) =>
-  finished(
-    request('DELETE', routeForChange(site, volume) + path`/content/${volume.volid}`, { 'if-unused': true }),
-  );
+  request('DELETE', routeForChange(site, volume) + path`/content/${volume.volid}`, { 'if-unused': true });
 
 export function RemoveVolume({ site, volume, onClose }: DialogProps) {
   const uses = useUses(site);

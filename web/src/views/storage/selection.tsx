@@ -6,9 +6,10 @@ import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { ErrorNote } from '../../parts/feedback';
+import type { Follow } from '../../parts/outcome';
 import { shortName } from '../storages/names';
 import { protect } from './backups';
-import { useOnRemoval } from './removal';
+import { clonesFirst, useOnRemoval } from './removal';
 import { removeVolume } from './remove-volume';
 import { isDiskContent, type Site } from './site';
 import { t } from './texts';
@@ -26,15 +27,15 @@ const totalOf = (volumes: Volume[]) => size(volumes.reduce((sum, volume) => sum 
 function RemoveAll({ site, volumes, onClose }: Omit<Props, 'onClear'> & { onClose: () => void }) {
   const uses = useUses(site);
   const [kept] = useState(() => volumes.filter((volume) => whyKept(volume, uses)));
-  const [left, setLeft] = useState(() => volumes.filter((volume) => !kept.includes(volume)));
+  const [left, setLeft] = useState(() => clonesFirst(volumes.filter((volume) => !kept.includes(volume))));
   const [isRunning, setRunning] = useState(false);
   const verb = t('removeMany', { n: left.length });
   useOnRemoval(site, isRunning ? [] : left, onClose);
 
-  async function run() {
+  async function run(follow: Follow) {
     setRunning(true);
     for (const [index, volume] of left.entries()) {
-      await removeVolume(site, volume);
+      await follow(removeVolume(site, volume));
       setLeft(left.slice(index + 1));
     }
   }
@@ -44,7 +45,7 @@ function RemoveAll({ site, volumes, onClose }: Omit<Props, 'onClear'> & { onClos
       title={`${verb}?`}
       verb={verb}
       danger
-      run={() => run().finally(() => setRunning(false))}
+      run={(follow) => run(follow).finally(() => setRunning(false))}
       onClose={onClose}
       typeToConfirm={left.some(({ content }) => isDiskContent(content)) ? site.storage.id : undefined}
     >

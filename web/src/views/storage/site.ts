@@ -59,6 +59,8 @@ export const useVolumes = ({ route, isWorking }: Site) =>
 
 export const isDiskContent = (content: string) => content === 'images' || content === 'rootdir';
 
+export const isTemplate = (volume: Volume) => /^base(vol)?-/.test(shortName(volume));
+
 /** Whether the plugin offers a feature for a volume, or for its snapshots. */
 export function supports(
   { type }: Site,
@@ -66,9 +68,8 @@ export function supports(
   feature: string,
   of: 'current' | 'snap' = 'current',
 ): boolean {
-  const isTemplate = /^base(vol)?-/.test(shortName(volume));
   const features = type?.features?.find(
-    ({ format, base }) => format === volume.format && !!base === isTemplate,
+    ({ format, base }) => format === volume.format && !!base === isTemplate(volume),
   );
   return isDiskContent(volume.content) && !!features?.[of].includes(feature);
 }

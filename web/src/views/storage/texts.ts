@@ -494,4 +494,16 @@ export const t = catalogue({
     '移除未完成：请再次移除',
     'Вилучено частково: вилучіть ще раз',
   ],
+  deactivateOn: [
+    'Deactivate on {node}',
+    'Auf {node} deaktivieren',
+    '在 {node} 上停用',
+    'Деактивувати на {node}',
+  ],
+  deactivateHelp: [
+    '{node} gives up {volume}, so that another node can use it. Its data stays.',
+    '{node} gibt {volume} frei, damit ein anderer Knoten es nutzen kann. Die Daten bleiben erhalten.',
+    '{node} 将释放 {volume}，以便其他节点使用。数据将保留。',
+    '{node} звільнить {volume}, щоб ним міг скористатися інший вузол. Дані залишаться.',
+  ],
 });

@@ -1,16 +1,16 @@
 import { useRef, useState } from 'react';
 import { navigate } from 'wouter/use-browser-location';
-import { ApiError, finished, path, request } from '../../api';
+import { ApiError, path, request } from '../../api';
 import type { StorageStatus, UnfinishedUpload } from '../../api/types';
 import { isWithin } from '../../frame/address';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
+import type { Follow } from '../../parts/outcome';
 import { SelectField, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
 import { FormGroup, ToggleGroup, ToggleGroupItem } from '../../pf';
 import { contentLabel } from '../storages/model';
-import { RunningTask } from '../tasks/running-task';
 import { checksumParams, isFileName, suggestName } from './file-params';
 import { type Site, useVolumes } from './site';
 import { t } from './texts';
@@ -144,12 +144,11 @@ export function UploadDialog(props: Props) {
   const { site, resumed, onClose } = props;
   const { file, url, ...source } = useSource(props);
   const { fields, obstacle, ...target } = useTarget(props, source.name, url === undefined);
-  const [upid, setUpid] = useState<string>();
   const isClosed = useRef(false);
   // Only the node that has begun an upload continues it.
   const route = resumed?.node ? path`/nodes/${resumed.node}/storage/${site.storage.id}` : site.route;
 
-  async function start() {
+  async function start(follow: Follow) {
     const { content, filename, checksum } = target;
     if (file) {
       const upload = { ...target, route, file };
@@ -157,13 +156,12 @@ export function UploadDialog(props: Props) {
       if (!isClosed.current) startUpload(upload, state);
     } else {
       const started = await request<string>('POST', `${route}/download-url`, {
-        url,
+        url: url?.trim(),
         content,
         filename,
         ...checksumParams(checksum),
       });
-      setUpid(started);
-      await finished(started).finally(() => setUpid(undefined));
+      await follow(started);
     }
     if (!isClosed.current && isWithin(site.address)) navigate(`${site.address}/${content}`);
   }
@@ -181,7 +179,6 @@ export function UploadDialog(props: Props) {
     >
       {source.fields}
       {fields}
-      {upid && <RunningTask upid={upid} />}
     </Dialog>
   );
 }

@@ -4,10 +4,12 @@ import { urlOf } from '../../api/client';
 import type { Volume } from '../../api/types';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
+import { formAction } from '../../parts/manage';
 import { UseAgain, useMoveMarks } from '../move/marks';
 import { Move } from '../move/move';
 import { t as moveText } from '../move/texts';
 import { EditNotes, protect } from './backups';
+import { deactivateForm } from './deactivate';
 import { useOnRemoval } from './removal';
 import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';
@@ -81,6 +83,9 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
           },
         ]
       : []),
+    ...(volume.holders ?? []).flatMap(({ node }) =>
+      node ? [formAction(denied ?? whyBusy(volume, uses), deactivateForm(volume.volid, node))] : [],
+    ),
     ...(volume.content === 'backup' ? backupActions(volume) : []),
     ...(isDiskContent(volume.content) ? DISK_ACTIONS : []).map(({ feature, Form }) => ({
       label: `${t(feature)}…`,

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { finished, type Params, path, request } from '../../api';
+import { type Params, path, request } from '../../api';
 import type { Method } from '../../api/client';
 import type { Snapshot, Volume } from '../../api/types';
 import { list, size } from '../../i18n/format';
@@ -33,7 +33,7 @@ export const volumeTask = (
   obstacle: site.obstacle('Datastore.Allocate'),
   run: () => {
     const route = action === 'clone' ? site.route : routeForChange(site, volume);
-    return finished(request(method, `${route}/${action}`, { volume: volume.volid, ...params }));
+    return request(method, `${route}/${action}`, { volume: volume.volid, ...params });
   },
 });
 

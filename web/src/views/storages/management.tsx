@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { finished, path, request } from '../../api';
+import { path, request } from '../../api';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
@@ -50,7 +50,7 @@ function Manage({ id, onClose }: Props) {
     <Dialog
       title={`${verb}?`}
       verb={verb}
-      run={() => finished(request('PUT', routeOf(id)))}
+      run={() => request('PUT', routeOf(id))}
       onClose={onClose}
       obstacle={plan.isPending ? word('loading') : plan.error?.message}
       command={['pvesm', 'manage', id]}
@@ -68,7 +68,7 @@ function Unmanage({ id, onClose }: Props) {
       title={`${verb}?`}
       verb={verb}
       danger
-      run={() => finished(request('DELETE', routeOf(id), { force: isForced }))}
+      run={() => request('DELETE', routeOf(id), { force: isForced })}
       onClose={onClose}
       command={['pvesm', 'unmanage', id, ...(isForced ? ['--force'] : [])]}
     >

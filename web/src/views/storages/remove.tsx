@@ -40,8 +40,9 @@ export function RemoveStorage({ id, onClose }: { id: string; onClose: () => void
 
   async function remove() {
     const page = location.pathname;
-    await request('DELETE', route);
+    const answer = await request('DELETE', route);
     if (page !== '/storage' && page === location.pathname) navigate('/storage');
+    return answer;
   }
 
   return (

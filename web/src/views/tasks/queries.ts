@@ -4,7 +4,7 @@ import { seenTasks } from '../../api/seen-tasks';
 import { DAY, now } from '../../i18n/format';
 import { useStore } from '../../store';
 import { makesUpFor, outcomeOf, sortTasks, taskRoute } from './model';
-import type { TaskRow, TaskStatus } from './types';
+import type { LogLine, TaskRow, TaskStatus } from './types';
 
 export function useTasks() {
   const { data, error } = useApi<TaskRow[]>('/cluster/tasks');
@@ -13,6 +13,8 @@ export function useTasks() {
 
 export const useTask = (upid: string | undefined) =>
   useApi<TaskStatus>(upid ? `${taskRoute(upid)}/status` : undefined);
+
+export const useTaskLog = (upid: string) => useApi<LogLine[]>(`${taskRoute(upid)}/log`, { limit: 0 });
 
 /** The user's own failures of the last day that this browser has not shown yet. */
 export function useUnseenFailures(): TaskRow[] {

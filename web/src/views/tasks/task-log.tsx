@@ -1,16 +1,14 @@
 import { useLayoutEffect, useRef } from 'react';
-import { useApi } from '../../api';
 import { QueryError } from '../../parts/feedback';
-import { taskRoute } from './model';
+import { useTaskLog } from './queries';
 import './tasks.css';
 import { t } from './texts';
-import type { LogLine } from './types';
 
 const NEAR_END_PX = 8;
 
 /** Follows the end of the log until the user scrolls up. */
 export function TaskLog({ upid }: { upid: string }) {
-  const { data: lines, error } = useApi<LogLine[]>(`${taskRoute(upid)}/log`, { limit: 0 });
+  const { data: lines, error } = useTaskLog(upid);
   const box = useRef<HTMLPreElement>(null);
   const isFollowing = useRef(true);
   useLayoutEffect(() => {

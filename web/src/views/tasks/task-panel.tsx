@@ -3,14 +3,16 @@ import { Link, useLocation } from 'wouter';
 import { request, useChange, useObstacle, useUser } from '../../api';
 import { useMay } from '../../api/obstacle';
 import { markSeen } from '../../api/seen-tasks';
+import { warningsIn } from '../../api/task';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote, Loaded } from '../../parts/feedback';
+import { Warnings } from '../../parts/outcome';
 import { StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { exitStatus, nameOf, objectOf, originOf, outcomeOf, taskRoute } from './model';
 import { taskWord } from './names';
-import { useTask } from './queries';
+import { useTask, useTaskLog } from './queries';
 import { TaskLog } from './task-log';
 import { TaskProgress } from './task-progress';
 import { stepText, t } from './texts';
@@ -43,6 +45,7 @@ function Details({ task }: { task: TaskStatus }) {
   const outcome = outcomeOf(task);
   const mayDrain = useMay('Datastore.Allocate', '/storage');
   const origin = (task.type !== 'drain' || mayDrain) && originOf(task);
+  const { data: log = [] } = useTaskLog(upid);
   const [here] = useLocation();
   const privilege = useUser() === user ? undefined : 'Sys.Modify';
   const obstacle = useObstacle()({ privilege, path: `/nodes/${node}`, node, readOnly: true });
@@ -75,6 +78,7 @@ function Details({ task }: { task: TaskStatus }) {
         </StateText>
       </div>
       {outcome === 'failed' && origin && origin !== here && <Link href={origin}>{t('again')}</Link>}
+      <Warnings of={warningsIn(log)} />
       <ErrorNote error={stop.error} />
       <TaskProgress task={task} />
       <div className="dim">

@@ -1,0 +1,66 @@
+import { Link } from 'wouter';
+import { path, request } from '../../api';
+import { word } from '../../i18n/words';
+import { type Field, type FormSpec, named, oneOf } from '../../parts/manage';
+import { Fact } from '../../parts/section';
+import { formatField, volumePage } from '../guests/disks';
+import { guestAddress } from '../guests/queries';
+import { tellExcluded } from './backup-state';
+import { type Backup, backupLabel } from './queries';
+import { t } from './texts';
+
+/** The result of the task. It has a name if a guest was defined. */
+interface Restored {
+  name?: string;
+  disks: { slot: string; volid: string }[];
+}
+
+const Result = ({ name, disks, node }: Restored & { node: string }) => (
+  <>
+    <p>{name ? t('guestRestored', { name }) : t('disksRestored')}</p>
+    <dl className="facts">
+      {name && (
+        <Fact term={word('name')}>
+          <Link href={guestAddress({ id: name, node })}>{name}</Link>
+        </Fact>
+      )}
+      {disks.map(({ slot, volid }) => (
+        <Fact key={slot} term={slot}>
+          <Link href={volumePage(volid, node)}>{volid}</Link>
+        </Fact>
+      ))}
+    </dl>
+  </>
+);
+
+/** Only root may define a guest, so the others always get just the disks. */
+export function restoreForm(backup: Backup, storages: string[], isRoot: boolean): FormSpec {
+  const rootFields: Field[] = [
+    { name: 'disks-only', label: t('disksOnly'), kind: 'flag' },
+    {
+      name: 'name',
+      label: t('newName'),
+      help: t('newNameHelp'),
+      when: (values) => values['disks-only'] === '0',
+    },
+  ];
+  return {
+    title: `${t('restore')}: ${backupLabel(backup)}`,
+    verb: t('restore'),
+    intro: [tellExcluded(backup), t(isRoot ? 'restoreHelp' : 'restoreDisksHelp')].join(' ').trim(),
+    fields: [
+      { name: 'node', label: word('node'), options: named(backup.nodes), isLocal: true },
+      { name: 'storage', label: word('storage'), options: oneOf(storages), isRequired: true },
+      formatField(),
+      ...(isRoot ? rootFields : []),
+    ],
+    warns: true,
+    run: (params, { node = '' }) =>
+      request('POST', path`/nodes/${node}/guests/restore`, {
+        ...params,
+        ...(!isRoot && { 'disks-only': '1' }),
+        volume: backup.volid,
+      }),
+    tell: (result: Restored, { node = '' }) => <Result {...result} node={node} />,
+  };
+}

@@ -1,0 +1,12 @@
+import { path, request } from '../../api';
+import type { FormSpec } from '../../parts/manage';
+import { storageOf } from '../guests/disks';
+import { t } from './texts';
+
+/** Ends a node's use of a volume. The daemon refuses that while a guest or a process has the volume open. */
+export const deactivateForm = (volid: string, node: string): FormSpec => ({
+  title: t('deactivateOn', { node }),
+  intro: t('deactivateHelp', { node, volume: volid }),
+  command: ['deactivate', volid, '--node', node],
+  run: () => request('POST', path`/nodes/${node}/storage/${storageOf(volid)}/deactivate`, { volume: volid }),
+});
