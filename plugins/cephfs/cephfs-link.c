@@ -104,7 +104,7 @@ int cephfs_init(CephFs *f, const struct storaged_host *host, const struct storag
         r = ceph_cluster_init(&f->cluster, host, config, err);
         if (r < 0)
                 return r;
-        f->cluster.caps = "mon 'allow r', mds 'allow rw', osd 'allow rw tag cephfs data=…' (`ceph fs authorize`)";
+        f->cluster.caps = CEPHFS_CAPS;
         f->cluster.look = look_at_servers;
         f->nudge = (CephNudge) CEPH_NUDGE_INIT;
         f->cluster.watch.slow = nudge_servers;

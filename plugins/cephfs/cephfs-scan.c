@@ -45,7 +45,8 @@ int cephfs_scan(const struct storaged_host *host, const struct storaged_config *
 
         if (r < 0)
                 return r;
-        r = ask(&c, &all, err);
+        c.caps = CEPHFS_CAPS;
+        r = ceph_blame_input(&c, ask(&c, &all, err), err);
         ceph_cluster_deinit(&c);
         for (size_t i = 0; r >= 0 && json_object_is_type(all, json_type_array) && i < json_object_array_length(all);
              i++)

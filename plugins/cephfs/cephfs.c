@@ -420,7 +420,7 @@ static int cephstore_try_storage(void *self, const struct storaged_identify_spec
         int id, r = cephstore_identify(s, &no_mark, ret_identity, err);
 
         if (r < 0 || spec->mark != STORAGED_MARK_NONE) /* its id is proof enough */
-                return r;
+                return ceph_blame_input(&s->fs.cluster, r, err);
         r = find_mount(s, &id, err); /* something else may be mounted on its path */
         if (r >= 0)
                 r = filestore_mount_for_trial(&s->files, mount_for_trial, err);

@@ -10,6 +10,9 @@
 
 /* --- cephfs-link.c: access without a mount, through a libcephfs session with the metadata servers and a timeout */
 
+/* What the key of a storage needs. */
+#define CEPHFS_CAPS "mon 'allow r', mds 'allow rw', osd 'allow rw tag cephfs data=…' (`ceph fs authorize`)"
+
 typedef struct CephFs {
         CephCluster cluster;
         struct ceph_mount_info *session; /* the session, whose root is `subdir`; NULL if disconnected */

@@ -177,8 +177,16 @@ static void shutdownp(rados_t *rados)
 }
 
 /* QEMU and Proxmox VE read the same file, so it would not help to convert it only for our own connection. */
-static int refuse_keyring(const CephCluster *c, const char *why, STORAGED_ERR)
+static int refuse_keyring(CephCluster *c, const char *why, STORAGED_ERR)
 {
+        c->refused = "keyring";
+        /* A key that is only being tried is in an anonymous file, and has been converted already. */
+        if (str_skip(c->keyring, "/proc/"))
+                return error_set(err, -EBADMSG,
+                                 "storage '%s': " MSG(CEPH_KEY_MALFORMED,
+                                                      "Ceph refuses this key, because it is incomplete or damaged: "
+                                                      "copy it again from `ceph auth get client.%s`"),
+                                 c->storage, c->user);
         return error_set(err, -EBADMSG,
                          "storage '%s': " MSG(CEPH_CANNOT_READ_KEYRING,
                                               "Ceph can't read the keyring %s: %s; pass this file to `pvesm set` or "
@@ -187,7 +195,7 @@ static int refuse_keyring(const CephCluster *c, const char *why, STORAGED_ERR)
 }
 
 /* A keyring that was copied into place by hand is as its editor saved it. */
-static int check_keyring(const CephCluster *c, STORAGED_ERR)
+static int check_keyring(CephCluster *c, STORAGED_ERR)
 {
         AUTO(closep) int fd = c->keyring ? open(c->keyring, O_RDONLY | O_CLOEXEC) : -EBADF;
         char text[8192];
@@ -290,6 +298,23 @@ static bool has_syntax_error(const CephLogin *login)
                rados_conf_read_file(rados, login->key_file) == -EINVAL;
 }
 
+static int refuse_login(CephCluster *c, const CephLogin *login, int code, STORAGED_ERR)
+{
+        const char *short_name = str_skip(login->user, "client.");
+
+        c->refused = short_name ? "username" : "keyring";
+        if (short_name)
+                return error_set(err, code,
+                                 "storage '%s': " MSG(CEPH_USER_HAS_PREFIX,
+                                                      "permission denied: give the user without 'client.', as '%s'"),
+                                 c->storage, short_name);
+        return error_set(err, code,
+                         "storage '%s': " MSG(CEPH_REFUSES_KEY,
+                                              "permission denied: Ceph refuses this key for client.%s: give that "
+                                              "user's key, or the user that the key belongs to"),
+                         c->storage, login->user);
+}
+
 /*
  * Reports why rados_connect() has failed with `code`. If librados can't load the key, Ceph 16 and 18 return -EIO or
  * -EINVAL. Ceph 20 goes on without the key, and is refused or times out; if cephx is required, it returns -ENOENT.
@@ -308,6 +333,8 @@ static int fail_login(CephCluster *c, const CephLogin *login, rados_t rados, int
                                       MSG(LACKS_FINAL_NEWLINE_NOT_UTF,
                                           "it lacks the final newline, is not UTF-8, or has an invalid key"),
                                       err);
+        if (login->key_file && (code == -EACCES || code == -EPERM))
+                return refuse_login(c, login, code, err);
         return ceph_fail(c, code, err,
                          ACTION_MSG(TO_CONNECT_CEPH_CLUSTER_CLIENT, "connect to the Ceph cluster as client.%s"),
                          login->user);
@@ -570,6 +597,8 @@ int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...)
 
         if (code == -ESHUTDOWN)
                 c->is_stale = true;
+        if (err && (code == -EACCES || code == -EPERM))
+                c->refused = "keyring";
         if (!err)
                 return is_silence(code) ? -ETIMEDOUT : code;
         va_start(ap, fmt);
@@ -580,6 +609,28 @@ int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...)
                 code = -ETIMEDOUT;
         return error_set(err, code, "storage '%s': can't %s: %s", c->storage, what,
                          reason[0] ? reason : strerror(-code));
+}
+
+void ceph_drop_storage_name(const CephCluster *c, STORAGED_ERR)
+{
+        char prefix[300];
+
+        (void) snprintf(prefix, sizeof(prefix), "storage '%s': ", c->storage);
+        const char *rest = str_skip(err->text, prefix);
+        if (rest)
+                memmove(err->text, rest, strlen(rest) + 1);
+}
+
+int ceph_blame_input(const CephCluster *c, int r, STORAGED_ERR)
+{
+        if (r >= 0 || !err)
+                return r;
+        ceph_drop_storage_name(c, err);
+        if (!c->refused)
+                return r;
+        (void) snprintf(err->param, sizeof(err->param), "%s", c->refused);
+        err->code = -EINVAL;
+        return -EINVAL;
 }
 
 const struct storaged_property ceph_scan_params[] = {

@@ -32,6 +32,7 @@ struct CephCluster {
         rados_t rados;       /* NULL: not connected */
         bool is_stale;       /* fenced: the next call reconnects as a new client */
         bool is_streaming;
+        const char *refused; /* the property that is to blame for a refusal, "keyring" or "username"; or NULL */
         CephWatch watch;
         CephMonitors map; /* the cluster's monitors when it last connected; or none */
         StrList pools;    /* of the storage, as far as they are known; for error messages */
@@ -85,6 +86,14 @@ static inline __attribute__((unused)) void ceph_ioctxp(rados_ioctx_t *io)
 int ceph_fail(CephCluster *c, int code, STORAGED_ERR, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /* Only the reason; "" if strerror() says enough. */
 void ceph_reason(CephCluster *c, int code, char *ret, size_t size);
+
+/*
+ * For calls that test the user's input: reports a refused login as an error of its property, and drops the name of the
+ * storage, which does not exist yet. Returns `r`, or -EINVAL in its place.
+ */
+int ceph_blame_input(const CephCluster *c, int r, STORAGED_ERR);
+/* Drops "storage 'x': " from the error, for a connection that belongs to no storage. */
+void ceph_drop_storage_name(const CephCluster *c, STORAGED_ERR);
 
 /* The parameters of a scan: what ceph_cluster_init() needs. */
 extern const struct storaged_property ceph_scan_params[];

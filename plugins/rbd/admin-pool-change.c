@@ -641,7 +641,10 @@ static int check_unused(Admin *a, const PoolMap *m, json_object *pool, STORAGED_
         r = pool_check_empty(a, m, pool, err);
         if (r < 0)
                 return r;
-        if (pool_applications(pool, &application) > 1 || (application && strcmp(application, "rbd") != 0))
+        /* The images and the file systems have been checked. Nothing tells whether another application needs it. */
+        const size_t n_applications = pool_applications(pool, &application);
+        const bool is_checked = str_eq(application, "rbd") || str_eq(application, "cephfs");
+        if (n_applications > 1 || (application && !is_checked))
                 return error_set_param(err, -EBUSY, "pool-name",
                                        MSG(POOL_USED_APPLICATION, "pool '%s' is used by the application '%s'"), name,
                                        application);

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "common-ceph/ceph-quota.h"
 #include "wire/json-rows.h"
 
 #define POOL_TYPE_ERASURE 3 /* from osd_types.h; replicated is 1 */
@@ -130,6 +131,24 @@ static json_object *rule_name(json_object *rules, uint64_t id)
         return NULL;
 }
 
+/* Adds what is left of the pool's quota, as its storages report it. */
+static void add_room(json_object *row, json_object *pool, json_object *usage)
+{
+        AUTO_JSON *stats = json_object_new_object();
+        AUTO(strlist_deinit) StrList flags = STRLIST_INIT;
+        struct storaged_status status = { .avail_bytes = json_get_uint(usage, "max_avail", 0) };
+
+        json_add_uint(stats, "quota_bytes", json_get_uint(pool, "quota_max_bytes", 0));
+        json_add_uint(stats, "quota_objects", json_get_uint(pool, "quota_max_objects", 0));
+        json_add_uint(stats, "stored", json_get_uint(usage, "stored", 0));
+        json_add_uint(stats, "objects", json_get_uint(usage, "objects", 0));
+        ceph_quota_limit(stats, &status);
+        (void) strlist_split(&flags, json_get_string(pool, "flags_names") ?: "", ",");
+        json_add_uint(row, "stored", json_get_uint(usage, "stored", 0));
+        json_add_uint(row, "avail", status.avail_bytes);
+        json_add_uint(row, "full", strlist_has(&flags, "full") || strlist_has(&flags, "full_quota"));
+}
+
 static json_object *pool_row(const PoolMap *m, json_object *pool, json_object *rules)
 {
         static const char *const copied[][2] = {
@@ -154,6 +173,7 @@ static json_object *pool_row(const PoolMap *m, json_object *pool, json_object *r
         json_add_uint(row, "max_avail", json_get_uint(usage, "max_avail", 0));
         json_add_uint(row, "objects", json_get_uint(usage, "objects", 0));
         json_add_new(row, "percent_used", json_object_get(json_get(usage, "percent_used")));
+        add_room(row, pool, usage);
         return row;
 }
 

@@ -136,6 +136,8 @@ static const struct storaged_property volume_params[] = {
 
 const struct storaged_action rbd_actions[] = {
         { "ceph-status", "Status of the Ceph cluster", STORAGED_ACTION_READ, connection_params },
+        { "ceph-login", "Id of the Ceph cluster, and whether the key is an administrator's", STORAGED_ACTION_READ,
+          connection_params },
         { "ceph-health", "Health checks of the Ceph cluster, with explanations", STORAGED_ACTION_READ, health_params },
         { "ceph-look", "A view of the Ceph cluster, as in Proxmox VE", STORAGED_ACTION_READ, look_params },
         { "ceph-repair", "Repair the causes of health checks, if that is safe", STORAGED_ACTION_TASK, repair_params },
@@ -159,12 +161,31 @@ const struct storaged_action rbd_actions[] = {
         { 0 },
 };
 
+/* Only an administrator may read keys. Without authentication, the user has none. */
+static int act_login(Admin *a, json_object **ret, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char fsid[64] = "", entity[300];
+
+        (void) snprintf(entity, sizeof(entity), "client.%s", a->cluster.user);
+        const int r = ceph_mon(&a->cluster, NULL, &why, "auth get", "entity", entity, NULL);
+        const bool is_admin = r >= 0 || r == -ENOENT;
+        if (!is_admin && r != -EACCES && r != -EPERM)
+                return error_set(err, r, "%s", why.text);
+        (void) rados_cluster_fsid(a->cluster.rados, fsid, sizeof(fsid));
+        *ret = json_object_new_object();
+        json_add_string(*ret, "fsid", fsid);
+        json_add_uint(*ret, "admin", is_admin);
+        return 0;
+}
+
 static const struct {
         const char *name;
         int (*run)(Admin *a, json_object **ret, STORAGED_ERR);
         unsigned limit_ms; /* 0: none, as each step has its own timeout */
 } runs[] = {
         { "ceph-status", act_status, CEPH_SHORT_MS },
+        { "ceph-login", act_login, CEPH_SHORT_MS },
         { "ceph-health", act_health, 20000 },
         { "ceph-look", act_look, 20000 },
         { "ceph-repair", act_repair, 0 },
@@ -220,13 +241,16 @@ static int run(Admin *a, size_t i, json_object **ret, STORAGED_ERR)
                            ACTION_MSG(TO_CONNECT_CEPH_CLUSTER, "connect to the Ceph cluster"));
                 r = ceph_cluster_connect(&a->cluster, err);
         }
-        if (r >= 0 && runs[i].limit_ms > 0) {
+        if (r < 0)
+                return r;
+        if (runs[i].limit_ms > 0) {
                 CEPH_WATCH(&a->cluster.watch, runs[i].limit_ms, "%s", runs[i].name);
                 r = runs[i].run(a, ret, err);
-        } else if (r >= 0) {
+        } else {
                 r = runs[i].run(a, ret, err);
         }
-        return r == -EACCES || (r == -EPERM && strstr(err->text, "permission denied")) ? denied(a, err) : r;
+        /* A file of this node may be refused with the same code. */
+        return a->cluster.refused && (r == -EACCES || r == -EPERM) ? denied(a, err) : r;
 }
 
 int rbd_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
@@ -263,6 +287,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
         if (r < 0)
                 return r;
         r = run(&a, i, &answer, err);
+        if (r < 0)
+                ceph_drop_storage_name(&a.cluster, err);
         if (r < 0 || !answer)
                 return r;
         text = json_object_to_json_string_length(answer, JSON_C_TO_STRING_PLAIN, &length);

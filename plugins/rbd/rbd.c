@@ -371,8 +371,8 @@ static int try_image(RbdStore *s, const char *suffix, STORAGED_ERR)
         return r < 0 ? image_fail(s, r, "remove", name, err) : 0;
 }
 
-static int rbdstore_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
-                                struct storaged_identity *ret_identity, STORAGED_ERR)
+static int try_pool(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                    struct storaged_identity *ret_identity, STORAGED_ERR)
 {
         struct storaged_status status = { .size = sizeof(status) };
         int r = rbdstore_identify(self, spec, ret_identity, err);
@@ -392,6 +392,14 @@ static int rbdstore_try_storage(void *self, const struct storaged_identify_spec 
         ret->avail_bytes = status.avail_bytes;
         (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);
         return 0;
+}
+
+static int rbdstore_try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                                struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        const RbdStore *s = self;
+
+        return ceph_blame_input(&s->cluster, try_pool(self, spec, ret, ret_identity, err), err);
 }
 
 /* --- paths */

@@ -51,7 +51,7 @@ int rbdstore_scan(const struct storaged_host *host, const struct storaged_config
         int r;
 
         TRY(ceph_cluster_init(&c, host, args, err));
-        r = list_pools(&c, fn, userdata, err);
+        r = ceph_blame_input(&c, list_pools(&c, fn, userdata, err), err);
         ceph_cluster_deinit(&c);
         return r;
 }

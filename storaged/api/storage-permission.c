@@ -160,18 +160,17 @@ json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)
         return TAKE(row);
 }
 
-static int forget_storage(Job *j, UserConfig *u, void *request, struct storaged_error *err)
+static int forget_storage(Job *j, UserConfig *u, void *id, struct storaged_error *err)
 {
         (void) j, (void) err;
-        users_remove_storage(u, request_get(request, "storage"));
+        users_remove_storage(u, id);
         return 0;
 }
 
-int job_forget_storage_rights(Job *j, Request *r, struct storaged_error *err)
+int job_forget_storage_rights(Job *j, const char *id, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const char *id = request_get(r, "storage");
-        const UserConfig *u = access_get_users(r->core);
+        const UserConfig *u = access_get_users(job_get_core(j));
         char path[ACL_PATH_MAX];
         int n;
 
@@ -179,7 +178,7 @@ int job_forget_storage_rights(Job *j, Request *r, struct storaged_error *err)
         /* Keep the ACLs of 'local', because that storage still exists after its definition is removed. */
         if (!u || !records_find(&u->places, path) || str_eq(id, "local"))
                 return 0;
-        n = job_edit_users(j, forget_storage, r, &why);
+        n = job_edit_users(j, forget_storage, (void *) id, &why);
         if (n < 0)
                 return error_set(
                         err, n,

@@ -15,5 +15,5 @@ int job_permit_storage_links(Job *j, const Request *r, struct storaged_error *er
  * Returns a storage's definition as a row for GET /storage. The result is a new reference, or NULL if memory is short.
  */
 json_object *storage_to_listed_row(const Request *r, const StorageConfig *s);
-/* Removes the ACLs and pool memberships of the request's storage, whose definition has just been removed. */
-int job_forget_storage_rights(Job *j, Request *r, struct storaged_error *err);
+/* Removes the ACLs and pool memberships of a storage whose definition has just been removed. */
+int job_forget_storage_rights(Job *j, const char *id, struct storaged_error *err);

@@ -138,7 +138,7 @@ static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_err
         if (params_get_bool(&r->params, "dry-run", false))
                 return preview_removal(j, r, ret, err);
         TRY(await_change(j, definition_remove_checked, &change, NULL, err));
-        return job_forget_storage_rights(j, r, err);
+        return job_forget_storage_rights(j, change.id, err);
 }
 
 static int get_revision(Job *j, Request *r, json_object **ret, struct storaged_error *err)

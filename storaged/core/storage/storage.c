@@ -236,7 +236,7 @@ static void refresh_end(StorageRuntime *rt)
         rt->is_refreshing = false;
         runtime_report(rt);
         if (rt->status.state == STORAGE_ACTIVE) {
-                rt->pause_usec = 0;
+                rt->pause_usec = rt->retry_usec = 0;
                 rt->n_hangs = 0;
                 if (rt->type->is_probed)
                         runtime_look_again(rt, PROBE_INTERVAL_USEC);
@@ -339,6 +339,8 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
                 flags |= POOL_CLIENT_SUSPECT;
         if (!rt->pool_client.worker && still_hangs(rt))
                 return error_set(err, -ETIMEDOUT, "%s", rt->why_gone);
+        if (!rt->pool_client.worker && now < rt->retry_usec && rt->n_hangs > 0) /* nothing has crashed */
+                return error_set(err, -EAGAIN, "%s", rt->why_gone);
         if (!rt->pool_client.worker && now < rt->retry_usec)
                 return error_set(
                         err, -EAGAIN,

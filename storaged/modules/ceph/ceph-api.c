@@ -12,15 +12,21 @@
 #include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "api/storage-permission.h"
+#include "api/visible.h"
 #include "base/alloc.h"
 #include "base/try.h"
 #include "base/vec.h"
+#include "cluster/membership.h"
 #include "modules/ceph/ceph.h"
+#include "modules/ceph/clusters.h"
+#include "modules/ceph/pool-removal.h"
 #include "wire/first-seen.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
-enum { CEPH_STATUS, CEPH_HEALTH, CEPH_REPAIR, CEPH_POOLS, CEPH_POOL_SET, CEPH_POOL_DESTROY };
+enum { CEPH_STATUS, CEPH_HEALTH, CEPH_REPAIR, CEPH_POOLS, CEPH_POOL_SET };
 
 /* Parts of the path that the action knows by another name. */
 static const struct storaged_pair path_params[] = {
@@ -31,7 +37,7 @@ static const struct storaged_pair path_params[] = {
 
 static const char *const actions[] = {
         [CEPH_STATUS] = "ceph-status", [CEPH_HEALTH] = "ceph-health",     [CEPH_REPAIR] = "ceph-repair",
-        [CEPH_POOLS] = "ceph-pools",   [CEPH_POOL_SET] = "ceph-pool-set", [CEPH_POOL_DESTROY] = "ceph-pool-destroy",
+        [CEPH_POOLS] = "ceph-pools",   [CEPH_POOL_SET] = "ceph-pool-set",
 };
 
 /* Collects the parameters that the action knows, under its names for them. */
@@ -74,24 +80,46 @@ static void on_health(void *request, const Reply *reply, const struct storaged_e
         request_on_problems(r, &(Reply) { .data = health }, err);
 }
 
+static bool is_dry_run(const Request *r)
+{
+        return params_get_bool(&r->params, "dry-run", false);
+}
+
+/* Without quorum nothing is changed, also not in Ceph: this node may lack the latest storage.cfg. */
+static int check_may_change(const Request *r, struct storaged_error *err)
+{
+        return str_eq(r->method, "GET") || is_dry_run(r) ? 0 : membership_check_quorum(r->core->members, err);
+}
+
 static void run_ceph(Request *r)
 {
         CephCall call = { .action = actions[r->route->op], .storage = request_get(r, "storage"), .user = r->user };
+        struct storaged_error err = STORAGED_ERROR_INIT;
         Pairs pairs = { 0 };
 
-        if (collect(r, &pairs) < 0) {
+        if (check_may_change(r, &err) < 0) {
+                request_fail(r, err.code, &err);
+        } else if (collect(r, &pairs) < 0) {
                 request_fail(r, -ENOMEM, NULL);
         } else {
                 call.pairs = pairs.items;
                 call.n_pairs = pairs.n;
-                call.is_direct =
-                        params_get_bool(&r->params, "dry-run", false) && params_get_bool(&r->params, "sync", false);
-                if (r->route->op == CEPH_POOL_DESTROY)
-                        ceph_pool_destroy(r->core, &call, request_get(r, "pool"), request_on_reply, r);
-                else
-                        ceph_run(r->core, &call, r->route->op == CEPH_HEALTH ? on_health : request_on_reply, r);
+                call.is_direct = is_dry_run(r) && params_get_bool(&r->params, "sync", false);
+                ceph_run(r->core, &call, r->route->op == CEPH_HEALTH ? on_health : request_on_reply, r);
         }
         VEC_DEINIT(&pairs);
+}
+
+static int list_clusters(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList hidden = STRLIST_INIT;
+
+        TRY(job_ceph_clusters_update(j, err));
+        VEC_EACH (access, ceph_clusters_get(r->core))
+                if (*access->storage && !storage_is_visible(r, access->storage))
+                        strlist_append(&hidden, access->storage);
+        *ret = ceph_clusters_describe(ceph_clusters_get(r->core), &hidden);
+        return 0;
 }
 
 /* Calls that only read, with the results of Proxmox VE. The path without its parameters is the name of the view. */
@@ -171,6 +199,7 @@ static int run_create_pool(Job *j, Request *r, json_object **ret, struct storage
         AUTO(deinit_borrowed_pairs) Pairs pairs = { 0 };
 
         (void) ret;
+        TRY(check_may_change(r, err));
         PARAMS_DECODE(&r->params, r->route->params, CephPoolCreate, &create);
         if (!create.add_storage && params_get_bool(&r->params, "add_storages", false))
                 create.add_storage = create.pool;
@@ -197,13 +226,43 @@ static int permit_new_pool(const Request *r, struct storaged_error *err)
         return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", NULL, err);
 }
 
+static int run_remove_pool(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(deinit_borrowed_pairs) Pairs pairs = { 0 };
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        TRY(check_may_change(r, err));
+        TRY(collect(r, &pairs));
+        const PoolRemoval spec = { .call = { "ceph-pool-destroy", request_get(r, "storage"), pairs.items, pairs.n,
+                                             r->user, is_dry_run(r) && params_get_bool(&r->params, "sync", false) },
+                                   .pool = request_get(r, "pool"),
+                                   .removes_storages = params_get_bool(&r->params, "remove_storages", false),
+                                   .is_dry_run = is_dry_run(r) };
+        TRY(job_ceph_pool_remove(j, &spec, &storages, err));
+        if (spec.is_dry_run)
+                *ret = JSON_OBJECT(J_VALUE("storages", json_array()));
+        VEC_EACH (storage, &storages)
+                if (spec.is_dry_run)
+                        json_array_append(json_get(*ret, "storages"), json_string(*storage));
+                else
+                        TRY(job_forget_storage_rights(j, *storage, err));
+        return 0;
+}
+
+static int permit_pool_removal(const Request *r, struct storaged_error *err)
+{
+        if (!params_get_bool(&r->params, "remove_storages", false))
+                return 0;
+        return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", NULL, err);
+}
+
 static void get_index(Request *r)
 {
         static const struct {
                 const char *path, *names[16];
         } all[] = {
                 { "/nodes/{node}/ceph",
-                  { "cfg", "cmd-safety", "fs", "health", "log", "mds", "mgr", "mon", "osd", "pool", "repair", "rules",
+                  { "cfg", "clusters", "cmd-safety", "fs", "health", "log", "mds", "mgr", "mon", "osd", "pool", "repair", "rules",
                     "status" } },
                 { "/nodes/{node}/ceph/cfg", { "db", "raw" } },
                 { "/nodes/{node}/ceph/osd/{osdid}", { "metadata" } },
@@ -346,6 +405,10 @@ static const ParamSpec destroy_params[] = {
           .type = PARAM_BOOLEAN,
           .arg = "dry-run",
           .description = "Only say whether it could be removed." },
+        { .name = "sync",
+          .type = PARAM_BOOLEAN,
+          .description = "With dry-run: answer with the result, without a task." },
+        { .name = "remove_storages", .type = PARAM_BOOLEAN, .description = "Also remove the storages on the pool." },
         { 0 },
 };
 
@@ -396,8 +459,13 @@ const Route ceph_routes[] = {
           .job = { "cephcreatepool", "{name}", run_create_pool } },
         { "PUT", "/nodes/{node}/ceph/pool/{pool}", set_params, .op = CEPH_POOL_SET, .permission = MODIFY,
           .description = "Changes a pool.", .handler = run_ceph },
-        { "DELETE", "/nodes/{node}/ceph/pool/{pool}", destroy_params, .op = CEPH_POOL_DESTROY, .permission = MODIFY,
+        { "DELETE", "/nodes/{node}/ceph/pool/{pool}", destroy_params,
+          .permission = PERMIT_AND("/", PRIV_SYS_MODIFY, permit_pool_removal,
+                                   "removing storages needs /storage: Datastore.Allocate"),
           .description = "Removes a pool that is not used by a storage, an image or another application; a task.",
-          .handler = run_ceph },
+          .job = { "ceph-pool-destroy", "{pool}", run_remove_pool } },
+        { "GET", "/nodes/{node}/ceph/clusters", .permission = AUDIT,
+          .description = "The Ceph clusters that this node reaches, each with its best key.",
+          .job = { "ceph-clusters", "", list_clusters } },
         { 0 },
 };

@@ -192,26 +192,3 @@ int job_ceph_pool_create(Job *j, const CephPoolCreate *spec, struct storaged_err
         TRY(job_become_task(j, &(TaskSpec) { spec->call.user }, err));
         return create(j, &p, err);
 }
-
-void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn fn, void *userdata)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(pairs_deinit) Pairs p = { 0 };
-        AUTO(strbuf_deinit) StrBuf users = STRBUF_INIT;
-        int r = ceph_get_args(c, &p, call, &err);
-
-        if (r >= 0 && ceph_get_storages(c, &p, pool, &users) < 0)
-                r = error_set(&err, -ENOMEM, "%s: " MSG(OUT_OF_MEMORY, "out of memory"), call->action);
-        if (r >= 0 && users.len > 0)
-                r = error_set_param(&err, -EBUSY, "name",
-                                    MSG(POOL_USED_STORAGE, "pool '%s' is used by storage %s: remove that first"), pool,
-                                    users.data);
-        if (r < 0) {
-                fn(userdata, NULL, &err);
-                return;
-        }
-        action_run(c,
-                   &(ActionCall) {
-                           .type = "rbd", .action = call->action, .args = p.items, .n_args = p.n, .user = call->user },
-                   fn, userdata);
-}

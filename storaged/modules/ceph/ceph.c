@@ -14,6 +14,7 @@
 #include "core/config/config.h"
 #include "core/config/secret.h"
 #include "core/storage/action.h"
+#include "modules/ceph/clusters.h"
 #include "wire/json.h"
 
 /* The first value of a key counts. */
@@ -36,11 +37,20 @@ static int add_connection(Core *c, Pairs *p, const StorageConfig *s)
         return r >= 0 ? add_new(p, "keyring", keyring) : r;
 }
 
-/* Clusters differ by the addresses of their monitors; without any it is the one of this node's ceph.conf. */
-static bool is_same_cluster(const StorageConfig *s, const Pairs *p)
+bool ceph_is_storage(const StorageConfig *s)
+{
+        return s && (str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs"));
+}
+
+/* Until both clusters have answered, their monitors are compared. Those in ceph.conf may be any. */
+static bool is_same_cluster(const Core *c, const StorageConfig *s, const Pairs *p)
 {
         const char *theirs = storage_config_get(s, "monhost"), *ours = pairs_get(p, "monhost");
+        const char *their_fsid = ceph_clusters_find_fsid(ceph_clusters_get(c), theirs);
+        const char *our_fsid = ceph_clusters_find_fsid(ceph_clusters_get(c), ours);
 
+        if (our_fsid && their_fsid)
+                return str_eq(our_fsid, their_fsid);
         return !ours || !theirs || str_eq(ours, theirs);
 }
 
@@ -51,7 +61,7 @@ int ceph_get_storages(Core *c, const Pairs *p, const char *pool, StrBuf *ret)
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (!str_eq(s->type_name, "rbd") || !is_same_cluster(s, p))
+                if (!str_eq(s->type_name, "rbd") || !is_same_cluster(c, s, p))
                         continue;
                 for (size_t k = 0; k < 2; k++) {
                         const char *name = storage_config_get(s, keys[k]);
@@ -72,7 +82,7 @@ int ceph_get_args(Core *c, Pairs *p, const CephCall *call, struct storaged_error
         const StorageConfig *s = call->storage ? config_find(c->config, call->storage) : NULL;
         int r = 0;
 
-        if (call->storage && (!s || !(str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs"))))
+        if (call->storage && !ceph_is_storage(s))
                 return error_set_param(err, s ? -EINVAL : -ENOENT, "storage",
                                        s ? MSG(STORAGE_NOT_CEPH, "storage '%s' is not on Ceph")
                                          : PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage),

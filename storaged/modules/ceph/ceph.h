@@ -36,11 +36,11 @@ void ceph_auto_repair(Core *c, const StorageConfig *s, const char *codes);
 
 /* Makes the job a task. Creates the pool and, if wanted, a storage on it with its own Ceph user: both or neither. */
 int job_ceph_pool_create(Job *j, const CephPoolCreate *create, struct storaged_error *err);
-/* Refuses while a storage's definition names the pool. Reply: a UPID. */
-void ceph_pool_destroy(Core *c, const CephCall *call, const char *pool, reply_fn fn, void *userdata);
 
 /* --- for ceph*.c: parameters of an action */
 
+/* Whether the storage, which may be NULL, is of a type that Ceph serves. */
+bool ceph_is_storage(const StorageConfig *s);
 /* Adds the call's own pairs, then the connection of the storage that it names. */
 int ceph_get_args(Core *c, Pairs *ret, const CephCall *call, struct storaged_error *err);
 /* The cluster's rbd storages on that pool: "a, b". `pool` NULL: all of them, with their pools: "a=kube b=rbd". */

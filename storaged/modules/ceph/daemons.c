@@ -53,9 +53,7 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
         AUTO(pairs_deinit) Pairs args = { 0 };
         AUTO_JSON *answer = NULL;
 
-        const bool is_ceph = s && (str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs"));
-
-        if (!is_ceph || !storage_config_is_usable_on(s, c->node))
+        if (!ceph_is_storage(s) || !storage_config_is_usable_on(s, c->node))
                 return 0;
         TRY(ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err));
         TRY(job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err));

@@ -3,6 +3,7 @@
 #include "api/route.h"
 #include "core/module.h"
 #include "modules/ceph/ceph.h"
+#include "modules/ceph/clusters.h"
 #include "modules/ceph/keyrings.h"
 #include "modules/ceph/record-kinds.h"
 
@@ -13,6 +14,8 @@ const Module ceph_module = {
         .routes = MODULE_ROUTES(ceph_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&ceph_keyrings_background_task),
         .records = ceph_record_kinds,
+        .state = &ceph_clusters_state,
+        .deinit = ceph_clusters_forget,
         .hooks = {
                 .repair_offered = ceph_auto_repair,
         },

@@ -198,10 +198,10 @@ class OneOfEach(FaultCase):
         is_ignored = ceph.release() >= 18
         strange = "[client.admin]\n\tkey = AQA/nQFrMVPMHxAAjrvL8VXJV+OxtR2m3JPP4A==\n"
         for name, keyring, more, words in (
-                ("strange", strange, {}, "permission denied: needs profile rbd"),
+                ("strange", strange, {}, "permission denied: Ceph refuses this key for client.admin"),
                 ("poor", known, {"username": "poor"}, "client.poor has no osd caps" if is_ignored else "permission denied: needs profile rbd"),
                 ("elsewhere", elsewhere, {"username": "elsewhere"}, "permission denied: needs profile rbd"),
-                ("nobody", strange, {"username": "nobody"}, "permission denied: needs profile rbd"),
+                ("nobody", strange, {"username": "nobody"}, "permission denied: Ceph refuses this key for client.nobody"),
                 ("nopool", None, {"pool": "nothing-such"}, "no pool 'nothing-such'"),
                 ("nospace", None, {"pool": self.pool, "namespace": "ns1"}, "no namespace 'ns1'"),
                 ("nodata", None, {"pool": self.pool, "data_pool": "nothing-such"}, "no pool 'nothing-such'")):
