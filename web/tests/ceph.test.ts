@@ -38,7 +38,7 @@ test('Repair shows its evidence and changes only what the button names', async (
   await see(page, 'Ceph reports no problems');
 });
 
-test('pools are created, changed and removed, but not one in use', async ({ page }) => {
+test('pools are created, changed and removed', async ({ page }) => {
   const dialog = page.getByRole('dialog');
   async function remove(pool: string) {
     await choose(button(page, `Actions for ${pool}`), 'Remove');
@@ -73,8 +73,8 @@ test('pools are created, changed and removed, but not one in use', async ({ page
   await remove('fast');
   await gone(dialog);
   expect(await control('pools')).not.toHaveProperty('fast');
-  await remove('rbd');
-  await see(dialog.getByRole('alert'), 'ceph-vm');
+  await choose(button(page, 'Actions for rbd'), 'Remove');
+  await see(dialog, 'The storages on it are removed, too: ceph-vm');
 });
 
 test('when the monitors are gone the last figures stay', async ({ page }) => {

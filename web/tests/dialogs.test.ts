@@ -10,7 +10,8 @@ const volumesOn = async (storage: string) =>
     ({ volid }) => volid,
   );
 const allocate = async (vmid: string) =>
-  /'(.*)'/.exec(await control<string>('pvesm', 'alloc', 'pool', vmid, '', '4M', '--format', 'qcow2'))?.[1] ?? '';
+  /'(.*)'/.exec(await control<string>('pvesm', 'alloc', 'pool', vmid, '', '4M', '--format', 'qcow2'))?.[1] ??
+  '';
 const openBackup = (page: Page, action: string) =>
   choose(button(region(page, 'Backups'), /^Actions for web,/).first(), new RegExp(`^${action}`));
 
@@ -74,7 +75,11 @@ test('Verify and Restore name their backup, and tell their result', async ({ pag
 
   await press(button(page, 'Attach a volume'));
   await fill(page, { Volume: restored });
-  expect(await dialog(page).getByLabel(/^Volume/).innerText()).not.toContain('vm-100-disk-0');
+  expect(
+    await dialog(page)
+      .getByLabel(/^Volume/)
+      .innerText(),
+  ).not.toContain('vm-100-disk-0');
   await send(page, { 'In place of': 'vda' });
   expect(await takeResult(page)).toContain(`web now has ${restored} as its disk vda`);
   expect(await control('virsh', 'domblklist', 'web')).toContain(restored.replace(/.*\//, ''));

@@ -68,7 +68,8 @@ test('a node is separated while its guest runs, by keyboard', async ({ visitor: 
   await press(button(region(page, 'Plan'), 'Deactivate on n3…'));
   await confirm(page);
   await see(region(page, 'Plan'), 'Nothing blocks the separation');
-  for (const name of ['Prepare storage', 'Move disks', 'Detach shared storages']) await press(button(page, name));
+  for (const name of ['Prepare storage', 'Move disks', 'Detach shared storages'])
+    await press(button(page, name));
   const detach = page.getByRole('listitem').filter({ hasText: '4. Detach' });
   await see(detach, 'Needs your action');
   await see(detach, /^sh: to do by hand/);

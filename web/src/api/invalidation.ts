@@ -20,7 +20,7 @@ const STALE_AFTER = {
   hello: /^/,
   reset: ALL,
   cluster: ALL,
-  storage: /^\/storage|\/storages?$|\/doctor$|^\/cluster\/(problems|resources|lun)/,
+  storage: /^\/storage|\/storages?$|\/(doctor|ceph\/clusters)$|^\/cluster\/(problems|resources|lun)/,
   status: /^\/nodes\/.+\/(storage|workers)$/,
   volume: /\/(content|snapshot|holders|uses|moves|guests)$|^\/cluster\/migrate$/,
   task: /\/tasks|^\/cluster\/(lun-setups|lun-tests|separate)/,

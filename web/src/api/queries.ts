@@ -21,7 +21,7 @@ export const queryClient = new QueryClient({
 
 export type Options<T> = Pick<
   UseQueryOptions<T, ApiError>,
-  'refetchInterval' | 'staleTime' | 'gcTime' | 'enabled'
+  'refetchInterval' | 'refetchIntervalInBackground' | 'staleTime' | 'gcTime' | 'enabled'
 >;
 
 /** Failures that can pass without an event: no answer, a timeout, a node that cannot be reached. */

@@ -6,8 +6,8 @@ import { StateText } from './state';
 
 /** The server's own sentences, unchanged. */
 export function errorText(error: Error): string {
-  const fields = error instanceof ApiError ? Object.entries(error.fields) : [];
-  return fields.map(([name, text]) => `${name}: ${text}`).join('\n') || error.message;
+  const objections = error instanceof ApiError ? Object.values(error.fields) : [];
+  return objections.join('\n') || error.message;
 }
 
 /** Shows as code what the server has put between backticks. */

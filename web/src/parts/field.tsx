@@ -10,6 +10,7 @@ import {
   TextInput,
   type TextInputProps,
 } from '../pf';
+import { Sentence } from './feedback';
 import { FieldErrors } from './form';
 
 export interface Option {
@@ -62,7 +63,7 @@ export function useField<T>({ name, label, help, error, isRequired }: FieldProps
     } as const,
     note: text && (
       <Help id={`${id}-help`} variant={problem ? 'error' : 'default'}>
-        {text}
+        {typeof text === 'string' ? <Sentence text={text} /> : text}
       </Help>
     ),
   };

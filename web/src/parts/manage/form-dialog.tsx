@@ -12,6 +12,7 @@ import {
   type Field,
   fieldsInUse,
   initialValues,
+  objectionTo,
   sentValues,
   type Values,
   withDeletes,
@@ -36,6 +37,8 @@ export interface FormSpec {
   tell?: (result: never, values: Values) => ReactNode;
   /** The route has a dry run that answers with `warnings`. They are shown first, and the user confirms again. */
   warns?: boolean;
+  /** Warnings that follow from the values alone. They are shown while the user types. */
+  warnings?: (values: Values) => string[];
   /** The first words after `pvesm`; the fields give the others. */
   command?: string[];
   /** Why these values can't be sent. */
@@ -43,7 +46,7 @@ export interface FormSpec {
   /** Words a refusal for this form, if the server's advice is for the command line. */
   reword?: (english: string) => string | undefined;
   danger?: boolean;
-  typeToConfirm?: string;
+  typeToConfirm?: string | ((values: Values) => string | undefined);
 }
 
 /** The server refuses a wrong confirmation as it does a login: without saying what was wrong. */
@@ -65,7 +68,7 @@ function throwReworded(error: unknown, reword: FormSpec['reword']): never {
 }
 
 export function FormDialog(props: FormSpec & { onClose: () => void }) {
-  const { title, verb, intro, fields = [], current, derive, deletes, command, check } = props;
+  const { title, verb, intro, fields = [], current, derive, deletes, command, check, typeToConfirm } = props;
   const [edits, setEdits] = useState<Values>({});
   const [warned, setWarned] = useState<{ about: string; warnings: string[] }>();
   const initial = initialValues(fields, current);
@@ -75,9 +78,7 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const changes = changedValues(paramsOf(values), current && paramsOf(initial));
   const params = deletes ? withDeletes(changes) : changes;
   const missing = used.find(({ name, isRequired }) => isRequired && !values[name]);
-  const objection = used
-    .map(({ name, objection }) => values[name] && objection?.(values[name]))
-    .find(Boolean);
+  const objection = used.map((field) => objectionTo(field, values[field.name])).find(Boolean);
   const unsendable = missing ? m('missing', { name: missing.label }) : (objection ?? check?.(values));
   const isUnchanged = current && used.every(({ name }) => values[name] === initial[name]);
 
@@ -100,7 +101,8 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
     <Dialog
       {...props}
       verb={warnings.length > 0 ? m('anyway') : (verb ?? (current ? m('save') : title))}
-      warnings={warnings}
+      warnings={[...(props.warnings?.(values) ?? []), ...warnings]}
+      typeToConfirm={typeof typeToConfirm === 'function' ? typeToConfirm(values) : typeToConfirm}
       tell={(result) => props.tell?.(result, values)}
       run={(follow) => run(follow).catch((error: unknown) => throwReworded(error, props.reword))}
       obstacle={isUnchanged ? m('unchanged') : unsendable}

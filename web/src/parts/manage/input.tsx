@@ -1,7 +1,7 @@
 import { useId, useState } from 'react';
 import { Button, Checkbox, FormGroup, TextArea } from '../../pf';
 import { Checkboxes, type FieldProps, SelectField, TextField, useField } from '../field';
-import { dayOf, endOfDay, type Field, named, type Values } from './model';
+import { dayOf, endOfDay, type Field, named, objectionTo, type Values } from './model';
 import { m } from './texts';
 
 /** Keeps its own text: a date is incomplete while it is typed. */
@@ -40,7 +40,7 @@ function FileField(props: FieldProps) {
 function Input({ field, value, onChange }: { field: Field } & Pick<FieldProps, 'value' | 'onChange'>) {
   const id = useId();
   const { kind, options, suggestions } = field;
-  const props = { ...field, value, onChange, error: value ? field.objection?.(value) : undefined };
+  const props = { ...field, value, onChange, error: objectionTo(field, value) };
   /** What is set stays on offer, also if the user may not list it. */
   const offered = (set: string[]) => [
     ...(options ?? []),

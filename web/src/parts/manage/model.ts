@@ -1,5 +1,6 @@
 // A form as data. Its values are texts, as the API takes them: flags are 0 or 1, and lists have commas.
 import type { Option } from '../field';
+import { m } from './texts';
 
 export type Values = Record<string, string>;
 
@@ -43,6 +44,12 @@ export function initialValues(fields: Field[], current: object = {}): Values {
 
 export const fieldsInUse = (fields: Field[], values: Values, isEdit: boolean) =>
   fields.filter(({ when, isKey }) => !(isEdit && isKey) && (when?.(values) ?? true));
+
+export function objectionTo({ kind, objection }: Field, value = '') {
+  if (!value) return undefined;
+  const isNoNumber = kind === 'number' && !/^-?\d+([.,]\d+)?$/.test(value.trim());
+  return objection?.(value) ?? (isNoNumber ? m('notANumber') : undefined);
+}
 
 /** A pasted line often has blanks around it. In a password or a file, they count. */
 function textOf({ name, kind }: Field, values: Values) {

@@ -66,4 +66,5 @@ export const m = catalogue({
     '此密码未被接受',
     'Цей пароль не прийнято',
   ],
+  notANumber: ['Enter a number', 'Geben Sie eine Zahl ein', '请输入数字', 'Введіть число'],
 });

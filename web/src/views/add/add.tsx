@@ -23,6 +23,7 @@ import { useStorages } from '../storages/use-storages';
 import { Checks, isRefusal } from './checks';
 import { StorageFields } from './fields';
 import { propertyLabel } from './property-field';
+import { ScanObjections } from './scan-field';
 import { t } from './texts';
 import { type Trial, useTrial } from './trial';
 import { commandOptions, filled, isTarget, propertyOf, suggestId, type Values } from './values';
@@ -37,13 +38,16 @@ function whyNotYet(missing: string[], { data, error, isRunning }: Trial<AddCheck
   return refused.length > 0 ? t('refused', { nodes: list(refused) }) : t('notChecked');
 }
 
-const objectionsOf = (check?: AddCheck) =>
-  Object.fromEntries(
-    Object.entries(check?.errors ?? {}).map(([name, text]) => [
-      name,
-      reasonText(text, check?.errors_msg?.[name]),
-    ]),
+/** A field is wrong if the daemon says so, or if all nodes blame it. */
+function objectionsOf(check?: AddCheck): Values {
+  const asked = check?.nodes.filter(({ offline }) => !offline) ?? [];
+  const [{ field, reason = '', reason_msg } = {}] = asked;
+  const isUnanimous = field && asked.every((row) => row.field === field);
+  const errors = Object.entries(check?.errors ?? {}).map(
+    ([name, text]) => [name, reasonText(text, check?.errors_msg?.[name])] as const,
   );
+  return { ...(isUnanimous && { [field]: reasonText(reason, reason_msg) }), ...Object.fromEntries(errors) };
+}
 
 function useAddForm(type: StorageType) {
   const denied = useObstacle()(MANAGE_STORAGES);
@@ -88,6 +92,7 @@ function useAddForm(type: StorageType) {
 
 function AddForm({ type }: { type: StorageType }) {
   const { values, set, check, obstacle, add, submit, goesOn } = useAddForm(type);
+  const [ofScan, setOfScan] = useState<Values>({});
   const members = useCluster().nodes.map(({ name }) => name);
   const nodes = values.nodes ? splitList(values.nodes) : members;
   const { storage = 'ID', ...properties } = filled(values);
@@ -101,10 +106,12 @@ function AddForm({ type }: { type: StorageType }) {
         <ApiForm
           id="add"
           error={add.error}
-          objections={check.error?.fields ?? objectionsOf(check.data)}
+          objections={{ ...ofScan, ...(check.error?.fields ?? objectionsOf(check.data)) }}
           onSubmit={submit}
         >
-          <StorageFields type={type} values={shown} onChange={set} />
+          <ScanObjections value={setOfScan}>
+            <StorageFields type={type} values={shown} onChange={set} />
+          </ScanObjections>
         </ApiForm>
         <Checks
           nodes={nodes}

@@ -138,6 +138,15 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
   if (name === 'prune-backups') return <RetentionField {...field} />;
   if (name === 'bwlimit') return <LimitsField {...field} />;
   if (name === 'keyring') return <KeyField {...field} />;
+  // Ceph's tools print a user with this prefix, and its libraries add the prefix themselves.
+  if (name === 'username' && propertyOf(type, 'monhost'))
+    return (
+      <TextField
+        {...field}
+        placeholder={fallback}
+        onChange={(text) => field.onChange(text.replace(/^client\./, ''))}
+      />
+    );
   if (entry?.scan && !isEdit) return <ScanField {...field} type={type} scan={entry.scan} values={values} />;
   if (property?.type === 'boolean') return <FlagField {...field} fallback={fallback} />;
   if (property?.values) {

@@ -1,4 +1,4 @@
-import { useId } from 'react';
+import { createContext, use, useEffect, useId } from 'react';
 import { path, useApi, useCluster, useObstacle } from '../../api';
 import type { Definition, FormEntry, StorageType } from '../../api/types';
 import { size } from '../../i18n/format';
@@ -21,6 +21,9 @@ interface Props extends FieldProps {
   scan: NonNullable<FormEntry['scan']>;
   values: Values;
 }
+
+/** Takes a scan's objections to the fields that it was made with, such as a key. */
+export const ScanObjections = createContext<(byProperty: Values) => void>(() => undefined);
 
 /** More are offered as completions of the text field. */
 const MAX_RADIOS = 7;
@@ -46,10 +49,16 @@ function useScan({ type, scan, values }: Props) {
     ([param, property]) => params[param] || !propertyOf(type, property)?.required,
   );
   const isAllowed = !useObstacle()({ ...MANAGE_STORAGES, readOnly: true });
-  return {
-    node,
-    ...useTrial<Row[]>(path`/nodes/${node}/scan/${scan.kind}`, params, isComplete && isAllowed),
-  };
+  const trial = useTrial<Row[]>(path`/nodes/${node}/scan/${scan.kind}`, params, isComplete && isAllowed);
+  const [blamed, objection] = Object.entries(trial.error?.fields ?? {})[0] ?? [];
+  const property = blamed && scan.params?.[blamed];
+  const report = use(ScanObjections);
+  useEffect(() => {
+    if (!property || !objection) return;
+    report({ [property]: objection });
+    return () => report({});
+  }, [report, property, objection]);
+  return { node, ...trial, error: property ? null : trial.error };
 }
 
 /** A value that a scan offers. It can also be typed: servers need not list all that they serve. */

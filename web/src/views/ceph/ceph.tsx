@@ -8,17 +8,19 @@ import { useStorageRows } from '../storages/use-storages';
 import { Checks } from './checks';
 import { Figures } from './figures';
 import { verdict } from './model';
-import { NoCeph } from './no-ceph';
+import { NoAdminKey, NoCeph } from './no-ceph';
 import { CreatePoolButton } from './pool-dialogs';
+import { useHealth } from './sources';
 import { t } from './texts';
 import { useCeph } from './use-ceph';
 
 export function CephPage() {
-  const { source, chooser, health, search } = useCeph();
+  const { source, chooser, search } = useCeph();
+  const { health, time = 0, error = null } = useHealth(source);
   const { data: rows = [] } = useStorageRows();
   if (!source) return <NoCeph />;
   const [state, sentence] = verdict(
-    health.data?.checks ?? [],
+    health?.checks ?? [],
     rows.filter((row) => source.storages.includes(row.storage)),
   );
   return (
@@ -28,23 +30,30 @@ export function CephPage() {
         actions={
           <>
             {chooser}
-            <CreatePoolButton key={source.storage} storage={source.storage} variant="secondary" />
+            <CreatePoolButton storage={source.storage} variant="secondary" />
           </>
         }
       >
-        {health.isSuccess && <StateText state={state}>{sentence}</StateText>}
-        {health.isRefetchError && (
+        {health && !error && (
+          <>
+            <StateText state={state}>{sentence}</StateText>
+            <code>{health.status}</code>
+          </>
+        )}
+        {error && <StateText state="failed">{t('unread')}</StateText>}
+        {health && error && (
           <StateText state="off">
-            {t('lastKnown')} <Ago time={health.dataUpdatedAt / 1000} />
+            {t('lastKnown')} <Ago time={time} />
           </StateText>
         )}
         <Link href={`/ceph/pools${search}`}>{t('pools')}</Link>
       </Head>
       <PageSection>
-        <Loaded query={health}>
+        {source.admin === 0 && <NoAdminKey />}
+        <Loaded query={{ data: health, error }}>
           {(data) => (
-            <div className={health.isError ? 'two is-stale' : 'two'}>
-              <Checks key={source.storage} checks={data.checks} storage={source.storage} />
+            <div className={error ? 'two is-stale' : 'two'}>
+              <Checks key={source.storage} checks={data.checks} storage={source.storage} isStale={!!error} />
               <Figures source={source} health={data} />
             </div>
           )}

@@ -64,7 +64,16 @@ function useSolved(checks: Check[]) {
   return known.solved;
 }
 
-export function Checks({ checks, storage }: { checks: Check[]; storage?: string }) {
+/** `isStale`: the cluster does not answer now, so nothing can be said about its health. */
+export function Checks({
+  checks,
+  storage,
+  isStale,
+}: {
+  checks: Check[];
+  storage?: string;
+  isStale: boolean;
+}) {
   const solved = useSolved(checks);
   const muted = checks.filter((check) => check.muted).map(({ code }) => code);
   return (
@@ -72,7 +81,7 @@ export function Checks({ checks, storage }: { checks: Check[]; storage?: string 
       {openChecks(checks).map((check) => (
         <CheckCard key={check.code} check={check} storage={storage} />
       ))}
-      {checks.length === 0 && (
+      {checks.length === 0 && !isStale && (
         <div className="panel">
           <StateText state="ok">{t('healthyHelp')}</StateText>
         </div>

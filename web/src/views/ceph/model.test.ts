@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { openChecks, upMarks, verdict } from './model';
-import { chooseSource, sourcesOf } from './sources';
+import { chooseSource } from './sources';
 import type { Check } from './types';
 
 const check = (code: string, more: Partial<Check> = {}): Check => ({
@@ -44,17 +44,6 @@ test('what blocks guests comes first, and muted checks get no card', () => {
 
 test('one OSD of 500 that is down has a mark', () => {
   expect(upMarks(499, 500).filter((state) => state === 'gone')).toHaveLength(1);
-});
-
-test('storages with the same monitors are on one cluster', () => {
-  expect(
-    sourcesOf([
-      { storage: 'a', digest: '', type: 'rbd', monhost: 'm1 m2' },
-      { storage: 'b', digest: '', type: 'cephfs', monhost: 'm2;m1' },
-      { storage: 'c', digest: '', type: 'rbd' },
-      { storage: 'd', digest: '', type: 'dir' },
-    ]),
-  ).toEqual([{ storages: ['c'] }, { storage: 'a', storages: ['a', 'b'] }]);
 });
 
 test('a storage that is gone does not lead to another cluster', () => {

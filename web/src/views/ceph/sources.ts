@@ -1,49 +1,53 @@
-// Which Ceph clusters there are: that of the node's ceph.conf, and those that storages name by their monitors.
-import { useApi } from '../../api';
-import { apiQuery, type Options } from '../../api/queries';
-import type { Definition, Health } from './types';
+// The Ceph clusters that this node reaches, and their health.
+import { queryOptions, useQuery } from '@tanstack/react-query';
+import { ApiError, request, useApi } from '../../api';
+import type { Schema } from '../../api/types';
+import type { Health } from './types';
 
 export const CEPH = '/nodes/localhost/ceph';
-/** Ceph sends no events, and storaged only reports the checks that concern its storages. */
-export const POLLED = { refetchInterval: 10_000 };
 
-export interface Source {
-  /** The storage whose monitors and key are used; absent for the node's own cluster. */
-  storage?: string;
-  storages: string[];
-}
+/** Ceph sends no events, so a page about Ceph keeps asking for as long as it can be seen. */
+export const POLLED = {
+  refetchInterval: () => !document.hidden && 10_000,
+  refetchIntervalInBackground: true,
+};
 
-/** The own cluster comes first. */
-export function sourcesOf(definitions: Definition[]): Source[] {
-  const byMonitors = new Map<string, Source>([['', { storages: [] }]]);
-  for (const { storage, type, monhost } of definitions) {
-    if (type !== 'rbd' && type !== 'cephfs') continue;
-    const monitors =
-      typeof monhost === 'string'
-        ? monhost
-            .split(/[\s,;]+/)
-            .sort()
-            .join()
-        : '';
-    const source = byMonitors.get(monitors) ?? { storage, storages: [] };
-    source.storages.push(storage);
-    byMonitors.set(monitors, source);
-  }
-  return [...byMonitors.values()];
-}
+/** A cluster. Requests name it by `storage`, whose key they use. */
+export type Source = Pick<Schema<'CephCluster'>, 'storage' | 'storages'>;
+
+export const useSources = () => useApi<Schema<'CephCluster'>[]>(`${CEPH}/clusters`);
 
 /** Never another cluster in place of the one that the address names. */
-export const chooseSource = (sources: Source[], wanted: string) =>
+export const chooseSource = <T extends Source>(sources: T[], wanted: string) =>
   sources.find(({ storages }) => !wanted || storages.includes(wanted));
 
-export const useSources = () => sourcesOf(useApi<Definition[]>('/storage').data ?? []);
+/** The last health that was read, and the error of an outage since then. */
+export interface Reading {
+  health?: Health;
+  /** When `health` was read, in seconds. */
+  time?: number;
+  error?: ApiError;
+}
 
 const HEALTH = `${CEPH}/health`;
-const healthParams = (source?: Source) => ({ storage: source?.storage, affects: true });
 
-export const healthQuery = (source: Source) => apiQuery<Health>(HEALTH, healthParams(source));
+/** An outage keeps its first error. A query's own error would vanish at each new attempt. */
+export const healthQuery = ({ storage }: Source) =>
+  queryOptions<Reading>({
+    queryKey: [HEALTH, { storage }],
+    async queryFn({ client, queryKey, signal }) {
+      try {
+        const health = await request<Health>('GET', HEALTH, { storage, affects: true }, signal);
+        return { health, time: Date.now() / 1000 };
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        const last = client.getQueryData<Reading>(queryKey);
+        return last?.error?.status === error.status ? last : { ...last, error };
+      }
+    },
+  });
 
-export const useHealth = (source: Source | undefined, options?: Options<Health>) =>
-  useApi<Health>(source && HEALTH, healthParams(source), options);
+export const useHealth = (source?: Source): Reading =>
+  useQuery({ ...healthQuery(source ?? { storages: [] }), ...POLLED, enabled: !!source }).data ?? {};
 
 export const severityState = (severity: string) => (severity === 'HEALTH_ERR' ? 'failed' : 'warning');

@@ -4,9 +4,9 @@ import { type ApiError, path, useApi } from '../../api';
 import { usePermissions } from '../../api/obstacle';
 import { hasPrivilege } from '../../api/permissions';
 import { apiQuery } from '../../api/queries';
-import type { Alarm, Definition, Problem, StorageGuests } from '../../api/types';
+import type { Alarm, Problem, StorageGuests } from '../../api/types';
 import type { Attention } from '../../frame/page';
-import { healthQuery, sourcesOf } from '../ceph/sources';
+import { healthQuery, useSources } from '../ceph/sources';
 import { ROUND_MS, useDoctor } from '../cluster/use-doctor';
 import { type Cause, findCauses } from '../san/causes';
 import { cellsOf, isBad, worstOf } from '../san/model';
@@ -60,17 +60,10 @@ function useDisabledInUse(storages: Storage[] = []): Trouble[] {
 }
 
 function useCephClusters() {
-  const sources = sourcesOf(useApi<Definition[]>('/storage').data?.filter(({ disable }) => !disable) ?? []);
+  const sources = useSources().data?.filter(({ enabled }) => enabled) ?? [];
   return useQueries({
-    queries: sources.map((source) => ({
-      ...healthQuery(source),
-      // Most nodes without a Ceph storage have no Ceph.
-      refetchInterval: ({ state }: { state: { data?: unknown } }) =>
-        (source.storages.length > 0 || !!state.data) && ROUND_MS,
-      retryOnMount: false,
-    })),
-    combine: (answers) =>
-      sources.map((source, at) => ({ ...source, health: answers[at]?.data, error: answers[at]?.error })),
+    queries: sources.map((source) => ({ ...healthQuery(source), refetchInterval: ROUND_MS })),
+    combine: (answers) => sources.map((source, at) => ({ ...source, ...answers[at]?.data })),
   });
 }
 
