@@ -153,6 +153,15 @@ static const char *locking(const Act *a)
 }
 
 /* If a volume group is named, the answer also says whether it exists: {"exists", "host_id"?}. */
+/* LVM puts a group's links into /dev/NAME, and refuses a new group if that exists. */
+static bool is_name_in_dev(const char *vg)
+{
+        char path[PATH_MAX];
+
+        (void) snprintf(path, sizeof(path), "/dev/%s", vg);
+        return access(path, F_OK) == 0;
+}
+
 static int check_locking(Act *a)
 {
         struct storaged_error none = STORAGED_ERROR_INIT;
@@ -172,6 +181,7 @@ static int check_locking(Act *a)
         if (r < 0 && r != -ENOENT)
                 return error_set(a->err, r, "%s", none.text);
         (void) json_object_object_add(a->answer, "exists", json_object_new_boolean(r == 0));
+        (void) json_object_object_add(a->answer, "in-dev", json_object_new_boolean(is_name_in_dev(a->vg)));
         return 0;
 }
 
@@ -192,6 +202,10 @@ static int vg_create(Act *a)
         bool has_locks = strcmp(locking(a), "none") != 0;
         int r = device_arg(a, &device);
 
+        if (r == 0 && is_name_in_dev(a->vg))
+                return error_set_param(a->err, -EEXIST, "vgname",
+                                       MSG(VG_NAME_IN_DEV, "/dev/%s exists: choose another name for the volume group"),
+                                       a->vg);
         if (r == 0)
                 r = need_locks(a);
         if (r == 0)

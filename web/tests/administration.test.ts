@@ -96,11 +96,13 @@ test('a user without rights changes the password and adds second factors', async
   await press(button(page, 'Change password'));
   await send(page, { 'Your current password': 'wrong', ...twice('a new password') });
   await see(dialog(page), 'This password was not accepted');
-  await submit(page, { 'Your current password': setting('PASSWORD') });
-  await close(page);
+  await send(page, { 'Your current password': setting('PASSWORD') });
   // The new password has ended this session, too.
-  await page.goto('/');
-  await submitLogin(page, 'nobody@pve', 'a new password');
+  await type(
+    page.getByRole('dialog', { name: 'Password changed' }).getByLabel('Password'),
+    'a new password\n',
+  );
+  await gone(dialog(page));
   await choose(button(page, 'nobody@pve'), 'My account');
 
   await press(button(page, 'Add authenticator app'));

@@ -131,9 +131,9 @@ test('the page follows Ceph while nobody uses it', async ({ page }) => {
     const plain = setTimeout;
     window.setTimeout = (run, ms, ...rest) => plain(run, ms === 300000 && run.length === 0 && /Focused/.test(run) ? 1 : ms, ...rest);
   }`);
-  await page.route('**/api2/json/events', () => undefined);
   await page.goto('/ceph');
   await see(page, 'HEALTH_');
+  for (let poll = 0; poll < 2; poll++) await page.waitForResponse(/ceph\/health/);
   await control('mon', 'osd set', { key: 'noout' });
   await see(page, 'noout flag(s) set');
   await control('mon', 'osd unset', { key: 'noout' });

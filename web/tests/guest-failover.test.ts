@@ -1,6 +1,6 @@
 // The scene is in tests/web/test_guest_failover.py.
-import { act } from './forms';
-import { checkThemes, control, test } from './harness';
+import { act, dialog, open } from './forms';
+import { checkThemes, control, expect, test } from './harness';
 import { region, see } from './locate';
 
 test('the page says where the guest would restart, or why it would not', async ({ page }) => {
@@ -16,4 +16,8 @@ test('the page says where the guest would restart, or why it would not', async (
   await see(failover, 'If n1 fails, the guest does not restart');
   await see(failover, "'licence' restricts it");
   await checkThemes(page, 'guest-cannot-fail-over');
+
+  await open(page, 'web', 'Migrate');
+  await see(dialog(page), 'licence');
+  expect(await page.getByRole('radio', { disabled: true }).count()).toBe(2);
 });

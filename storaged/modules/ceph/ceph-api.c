@@ -262,8 +262,8 @@ static void get_index(Request *r)
                 const char *path, *names[16];
         } all[] = {
                 { "/nodes/{node}/ceph",
-                  { "cfg", "clusters", "cmd-safety", "fs", "health", "log", "mds", "mgr", "mon", "osd", "pool", "repair", "rules",
-                    "status" } },
+                  { "cfg", "clusters", "cmd-safety", "fs", "health", "log", "mds", "mgr", "mon", "osd", "pool",
+                    "repair", "rules", "status" } },
                 { "/nodes/{node}/ceph/cfg", { "db", "raw" } },
                 { "/nodes/{node}/ceph/osd/{osdid}", { "metadata" } },
                 { "/nodes/{node}/ceph/pool/{pool}", { "status" } },

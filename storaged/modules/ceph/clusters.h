@@ -30,7 +30,8 @@ void ceph_clusters_forget(Core *c);
 
 /* Returns the fsid of the cluster behind these monitors (NULL: those in ceph.conf), or NULL if it is unknown. */
 const char *ceph_clusters_find_fsid(const CephAccesses *all, const char *monhost);
-/* Groups the accesses by their cluster, as GET /nodes/{node}/ceph/clusters does. Leaves out the storages in `hidden`. */
+/* Groups the accesses by their cluster, as GET /nodes/{node}/ceph/clusters does. Leaves out the storages in `hidden`.
+ */
 json_object *ceph_clusters_describe(const CephAccesses *all, const StrList *hidden);
 
 extern ModuleState ceph_clusters_state;

@@ -32,8 +32,8 @@ typedef struct Addition {
         char *slot, *volid;
         json_object *place; /* the helper's answer to "plug-name" */
         DiskIdentity identity;
-        bool is_temporary; /* the disk is read-only, and goes when the guest stops */
-        ClusterLock *turn; /* keeps this node's other guests from getting the same existing volume */
+        bool is_temporary;     /* the disk is read-only, and goes when the guest stops */
+        ClusterLock *turn;     /* keeps this node's other guests from getting the same existing volume */
         json_object *warnings; /* what is known before anything changes */
         bool is_created, is_activated;
         bool may_be_attached; /* libvirt was asked, and has not refused */
@@ -320,9 +320,10 @@ static void warn_of_bus(Addition *a)
         const char *bus = json_get_string(a->place, "bus"), *usual = json_get_string(a->place, "usual-bus");
 
         if (!str_eq(bus, usual))
-                add_warning(a, xasprintf(MSG(DISK_ON_OTHER_BUS, "the disk is on %s, for which the guest needs a "
-                                                                "driver, because its bus %s can't take another disk now"),
-                                         bus, usual));
+                add_warning(a,
+                            xasprintf(MSG(DISK_ON_OTHER_BUS, "the disk is on %s, for which the guest needs a "
+                                                             "driver, because its bus %s can't take another disk now"),
+                                      bus, usual));
 }
 
 static void log_result(Job *j, const DiskEdit *e, const Addition *a)

@@ -298,15 +298,19 @@ int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struc
                                                  MSG(NO_SUCH_CLUSTER_NODE, "no such cluster node '%s'"), name);
 }
 
-static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_error *err)
+static int locate_resource(const HaView *v, const char *id, struct storaged_error *err)
 {
-        int r;
+        const int r = ha_policy_find_resource(&v->store.policy, id);
 
-        TRY(job_ha_view_lock(j, v, err));
-        r = ha_policy_find_resource(&v->store.policy, id);
         return r != HA_NONE
                        ? r
                        : error_set(err, -ENOENT, MSG(RESOURCE_NOT_HA_MANAGED, "resource '%s' is not HA managed"), id);
+}
+
+static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_error *err)
+{
+        TRY(job_ha_view_lock(j, v, err));
+        return locate_resource(v, id, err);
 }
 
 static json_object *describe_move(const HaPolicy *p, const HaDecision *d, int resource, int node)
@@ -332,6 +336,24 @@ int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_obj
         TRY(ha_command_move(&v.cluster, i, to, is_live, &d, err));
         TRY(job_ha_view_write(j, &v, &d, err));
         *ret = describe_move(&v.store.policy, &d, i, to);
+        return 0;
+}
+
+int job_ha_list_targets(Job *j, const char *id, bool is_live, json_object **ret, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+
+        TRY(job_ha_view_load(j, &v, err));
+        const int resource = TRY(locate_resource(&v, id, err));
+        *ret = json_array();
+        for (int node = 0; node < v.store.policy.n_nodes; node++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO(ha_decision_deinit) HaDecision unused = { 0 };
+
+                (void) ha_command_move(&v.cluster, resource, node, is_live, &unused, &why);
+                json_array_append(
+                        *ret, JSON_OBJECT(J_STRING("node", v.store.policy.nodes[node]), J_TEXT("reason", why.text)));
+        }
         return 0;
 }
 

@@ -10,6 +10,8 @@ int job_ha_configure(Job *j, const HaEdit *edit, StrList *warnings, struct stora
 int job_ha_try_edit(Job *j, const HaEdit *edit, StrList *warnings, struct storaged_error *err);
 /* Requests a migration or relocation. *ret gets {"sid", "requested-node", "comigrated-resources"?}. */
 int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_object **ret, struct storaged_error *err);
+/* The dry run of job_ha_move() for each node. *ret gets [{"node", "reason"?: why it would be refused}]. */
+int job_ha_list_targets(Job *j, const char *id, bool is_live, json_object **ret, struct storaged_error *err);
 int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_error *err);
 int job_ha_set_maintenance(Job *j, const char *node, bool is_on, struct storaged_error *err);
 int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err);

@@ -177,7 +177,7 @@ static int run_sections(Job *j, Request *r, json_object **ret, struct storaged_e
 
 /* --- showing HA's status and running its commands; the route's `op` is an enum op */
 
-enum op { STATUS, MANAGER_STATUS, PLAN, MIGRATE, RELOCATE, STOP, MAINTENANCE, CONFIRM_OFF, DISARM, ARM };
+enum op { STATUS, MANAGER_STATUS, PLAN, TARGETS, MIGRATE, RELOCATE, STOP, MAINTENANCE, CONFIRM_OFF, DISARM, ARM };
 
 static int write_status(Job *j, enum op op, struct storaged_error *err)
 {
@@ -215,6 +215,8 @@ static int run_op(Job *j, Request *r, json_object **ret, struct storaged_error *
         switch (op) {
         case PLAN:
                 return job_ha_failure_plan(j, request_get(r, "fail"), ret, err);
+        case TARGETS:
+                return job_ha_list_targets(j, id, params_get_bool(&r->params, "online", true), ret, err);
         case MIGRATE:
         case RELOCATE:
                 return job_ha_move(j, id, request_get(r, "node"), op == MIGRATE, ret, err);
@@ -318,6 +320,10 @@ static const ParamSpec move_params[] = {
         { "node", .flags = PARAM_REQUIRED, .max_length = 260, .complete = "node", .description = "Target node." },
         { 0 },
 };
+static const ParamSpec target_params[] = {
+        { "online", PARAM_BOOLEAN, .description = "1 (default): for a migration; 0: for a relocation." },
+        { 0 },
+};
 static const ParamSpec stop_params[] = {
         { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX,
           .description = "Seconds until it is killed; 0: at once." },
@@ -366,6 +372,7 @@ const Route ha_routes[] = {
         WRITE("PUT", "/resources/{sid}", resource_set, HA_FILE_RESOURCES, run_sections, "Changes an HA resource."),
         WRITE("DELETE", "/resources/{sid}", resource_remove, HA_FILE_RESOURCES, run_sections,
               "Removes an HA resource. The guest stays as it is."),
+        READ("/resources/{sid}/targets", target_params, TARGETS, run_op, "The nodes that a resource may move to."),
         WRITE("POST", "/resources/{sid}/migrate", move_params, MIGRATE, run_op, "Requests a live migration."),
         WRITE("POST", "/resources/{sid}/relocate", move_params, RELOCATE, run_op,
               "Requests a stop, and a start on another node."),

@@ -6,6 +6,8 @@ interface Session {
   csrf: string;
   /** The page stays as it is behind the login form. */
   isExpired: boolean;
+  /** The title of that form, if the user has ended the session by a change of their own. */
+  cause?: string;
 }
 
 /** Cookies ignore ports: under the name PVEAuthCookie it would replace the login of Proxmox VE on this host. */
@@ -41,9 +43,9 @@ export function beginSession(user: string, ticket: string, csrf: string) {
   else session.set({ user, csrf, isExpired: false });
 }
 
-export function expireSession() {
+export function expireSession(cause?: string) {
   const current = session.get();
-  if (current && !current.isExpired) session.set({ ...current, isExpired: true });
+  if (current && (cause || !current.isExpired)) session.set({ ...current, isExpired: true, cause });
 }
 
 export function endSession() {

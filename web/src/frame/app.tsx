@@ -44,7 +44,9 @@ export function App() {
   return (
     <>
       <Shell />
-      <Suspense>{current.isExpired ? <LoginAgain user={current.user} /> : <KeepAlive />}</Suspense>
+      <Suspense>
+        {current.isExpired ? <LoginAgain user={current.user} cause={current.cause} /> : <KeepAlive />}
+      </Suspense>
     </>
   );
 }

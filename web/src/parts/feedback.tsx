@@ -10,18 +10,12 @@ export function errorText(error: Error): string {
   return objections.join('\n') || error.message;
 }
 
-/** Shows as code what the server has put between backticks. */
-export const Sentence = ({ text = '' }: { text?: string }) =>
-  text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? <code key={index}>{part}</code> : part));
-
 export function ErrorNote({ error }: { error?: Error | null }) {
   useEffect(() => markSeen(error instanceof ApiError ? error.upid : undefined), [error]);
   return (
     error && (
       <div className="error-note" role="alert">
-        <StateText state="failed">
-          <Sentence text={errorText(error)} />
-        </StateText>
+        <StateText state="failed">{errorText(error)}</StateText>
       </div>
     )
   );

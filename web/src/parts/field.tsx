@@ -10,8 +10,8 @@ import {
   TextInput,
   type TextInputProps,
 } from '../pf';
-import { Sentence } from './feedback';
 import { FieldErrors } from './form';
+import { asSentence } from './sentence';
 
 export interface Option {
   value: string;
@@ -26,6 +26,7 @@ export interface FieldProps<T = string> {
   onChange: (value: T) => void;
   help?: ReactNode;
   error?: string;
+  warning?: string;
   isRequired?: boolean;
 }
 
@@ -48,10 +49,11 @@ export const Help = ({
 );
 
 /** The props that tie a control to its label, and the help or error to show below it. */
-export function useField<T>({ name, label, help, error, isRequired }: FieldProps<T>) {
+export function useField<T>({ name, label, help, error, warning, isRequired }: FieldProps<T>) {
   const id = useId();
   const problem = use(FieldErrors)[name] ?? error;
-  const text = problem ?? help;
+  const text = problem ?? (warning || help);
+  const variant = warning ? 'warning' : 'default';
   return {
     group: { label, isRequired, fieldId: id },
     control: {
@@ -62,8 +64,8 @@ export function useField<T>({ name, label, help, error, isRequired }: FieldProps
       'aria-describedby': text ? `${id}-help` : undefined,
     } as const,
     note: text && (
-      <Help id={`${id}-help`} variant={problem ? 'error' : 'default'}>
-        {typeof text === 'string' ? <Sentence text={text} /> : text}
+      <Help id={`${id}-help`} variant={problem ? 'error' : variant}>
+        {asSentence(text)}
       </Help>
     ),
   };

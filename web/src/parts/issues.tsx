@@ -2,6 +2,7 @@ import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import { word } from '../i18n/words';
 import { Button } from '../pf';
+import { asSentence } from './sentence';
 import { type State, StateIcon } from './state';
 import { Since } from './time';
 
@@ -28,14 +29,14 @@ export function Issues({ issues }: { issues: Issue[] }) {
         <li key={key} className="issue">
           <StateIcon state={state} />
           <span>
-            <b>{title}</b>
+            <b>{asSentence(title)}</b>
             {!!since && (
               <span className="since">
                 {' '}
                 <Since time={since} />
               </span>
             )}
-            {detail && <small>{detail}</small>}
+            {detail && <small>{asSentence(detail)}</small>}
           </span>
           {(action ?? button) && (
             <div className="inline">

@@ -4,7 +4,6 @@ import { finished } from '../api';
 import { isUpid, readWarnings } from '../api/task';
 import { reasonText } from '../i18n/reasons';
 import { word } from '../i18n/words';
-import { Sentence } from './feedback';
 import { StateText } from './state';
 
 /** Waits for an answer, and for its task if it names one. Returns the result. */
@@ -42,9 +41,7 @@ export function useFollower() {
 export const Warnings = ({ of }: { of: string[] }) =>
   of.map((text) => (
     <p key={text} role="alert">
-      <StateText state="warning">
-        <Sentence text={reasonText(text)} />
-      </StateText>
+      <StateText state="warning">{reasonText(text)}</StateText>
     </p>
   ));
 

@@ -8,6 +8,7 @@ import PendingIcon from '@patternfly/react-icons/dist/esm/icons/outlined-circle-
 import UnpluggedIcon from '@patternfly/react-icons/dist/esm/icons/unplugged-icon';
 import type { ComponentType, ReactNode } from 'react';
 import { Link } from 'wouter';
+import { asSentence } from './sentence';
 
 export type State = 'ok' | 'warning' | 'failed' | 'gone' | 'off' | 'running' | 'pending';
 
@@ -42,8 +43,8 @@ export const StateText = ({
   <span className="state">
     <StateIcon state={state} />
     <span>
-      {children}
-      {why && <small title={typeof why === 'string' ? why : undefined}>{why}</small>}
+      {asSentence(children)}
+      {why && <small title={typeof why === 'string' ? why : undefined}>{asSentence(why)}</small>}
     </span>
   </span>
 );

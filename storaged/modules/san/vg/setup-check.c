@@ -126,12 +126,14 @@ static int check_locking(Job *j, json_object *plan, const StrList *bystanders, j
                              .action = "lock-check",
                              .is_question = true,
                              .args = { { "locking", json_get_string(plan, "locking") }, { "vgname", vg } } };
-        struct storaged_error exists = STORAGED_ERROR_INIT;
+        struct storaged_error exists = STORAGED_ERROR_INIT, in_dev = STORAGED_ERROR_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_act(j, &action, &answers, err);
 
         (void) error_set_param(&exists, -EEXIST, "vgname",
                                PUBLIC_MSG(VG_EXISTS, "volume group \"%s\" exists already", vg), vg);
+        (void) error_set_param(&in_dev, -EEXIST, "vgname",
+                               MSG(VG_NAME_IN_DEV, "/dev/%s exists: choose another name for the volume group"), vg);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
 
@@ -141,6 +143,8 @@ static int check_locking(Job *j, json_object *plan, const StrList *bystanders, j
                         dry_run_result_refuse_node(dry_run_result_get_node(verdict, a->node), a->err.text, NULL);
                 if (json_get_bool(a->data, "exists", false))
                         dry_run_result_refuse_field(verdict, &exists);
+                if (json_get_bool(a->data, "in-dev", false))
+                        dry_run_result_refuse_field(verdict, &in_dev);
         }
         return answers.n > 0 ? 0 : r;
 }
@@ -159,7 +163,8 @@ int job_setup_check(Job *j, json_object *plan, json_object **ret, struct storage
                                err));
         if (!dry_run_result_has_errors(verdict))
                 TRY(check_lun(j, plan, &bystanders, verdict, err));
-        if (!dry_run_result_has_errors(verdict))
+        /* The group's name is checked whatever is wrong with the storage, because a wizard asks for it first. */
+        if (!json_get(json_get(verdict, "errors"), "vgname"))
                 TRY(check_locking(j, plan, &bystanders, verdict, err));
         if (!dry_run_result_has_errors(verdict) &&
             job_pve_require_for_locks(j, json_get_string(plan, "vgname"), json_get_string(plan, "locking"), &why) < 0)

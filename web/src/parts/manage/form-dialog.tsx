@@ -5,6 +5,7 @@ import type { Action } from '../actions';
 import { Dialog, STAY_OPEN } from '../dialog';
 import { openDialog } from '../dialog-host';
 import { type Follow, warningsOf } from '../outcome';
+import { FieldLabels } from '../sentence';
 import { Inputs } from './input';
 import {
   changedValues,
@@ -27,6 +28,8 @@ export interface FormSpec {
   fields?: Field[];
   /** The thing that is edited. Only changes are sent then. */
   current?: object;
+  /** Values that follow other fields until the user changes them. */
+  suggest?: (values: Values) => Values;
   /** Parameters that are made from local fields. */
   derive?: (values: Values) => Values;
   /** The route takes emptied properties in `delete`. */
@@ -72,7 +75,7 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   const [edits, setEdits] = useState<Values>({});
   const [warned, setWarned] = useState<{ about: string; warnings: string[] }>();
   const initial = initialValues(fields, current);
-  const values = { ...initial, ...edits };
+  const values = { ...initial, ...props.suggest?.({ ...initial, ...edits }), ...edits };
   const used = fieldsInUse(fields, values, !!current);
   const paramsOf = (from: Values) => ({ ...sentValues(used, from), ...derive?.(from) });
   const changes = changedValues(paramsOf(values), current && paramsOf(initial));
@@ -98,25 +101,27 @@ export function FormDialog(props: FormSpec & { onClose: () => void }) {
   }
 
   return (
-    <Dialog
-      {...props}
-      verb={warnings.length > 0 ? m('anyway') : (verb ?? (current ? m('save') : title))}
-      warnings={[...(props.warnings?.(values) ?? []), ...warnings]}
-      typeToConfirm={typeof typeToConfirm === 'function' ? typeToConfirm(values) : typeToConfirm}
-      tell={(result) => props.tell?.(result, values)}
-      run={(follow) => run(follow).catch((error: unknown) => throwReworded(error, props.reword))}
-      obstacle={isUnchanged ? m('unchanged') : unsendable}
-      command={command && ['pvesm', ...command, ...commandWords(fields, values, params)]}
-    >
-      {typeof intro === 'string' ? <p>{intro}</p> : intro}
-      {used.length > 0 && (
-        <Inputs
-          fields={used}
-          values={values}
-          onChange={(edit) => setEdits((others) => ({ ...others, ...edit }))}
-        />
-      )}
-    </Dialog>
+    <FieldLabels value={Object.fromEntries(used.map(({ name, label }) => [name, label]))}>
+      <Dialog
+        {...props}
+        verb={warnings.length > 0 ? m('anyway') : (verb ?? (current ? m('save') : title))}
+        warnings={[...(props.warnings?.(values) ?? []), ...warnings]}
+        typeToConfirm={typeof typeToConfirm === 'function' ? typeToConfirm(values) : typeToConfirm}
+        tell={(result) => props.tell?.(result, values)}
+        run={(follow) => run(follow).catch((error: unknown) => throwReworded(error, props.reword))}
+        obstacle={isUnchanged ? m('unchanged') : unsendable}
+        command={command && ['pvesm', ...command, ...commandWords(fields, values, params)]}
+      >
+        {typeof intro === 'string' ? <p>{intro}</p> : intro}
+        {used.length > 0 && (
+          <Inputs
+            fields={used}
+            values={values}
+            onChange={(edit) => setEdits((others) => ({ ...others, ...edit }))}
+          />
+        )}
+      </Dialog>
+    </FieldLabels>
   );
 }
 

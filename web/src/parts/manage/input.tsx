@@ -40,7 +40,13 @@ function FileField(props: FieldProps) {
 function Input({ field, value, onChange }: { field: Field } & Pick<FieldProps, 'value' | 'onChange'>) {
   const id = useId();
   const { kind, options, suggestions } = field;
-  const props = { ...field, value, onChange, error: objectionTo(field, value) };
+  const props = {
+    ...field,
+    value,
+    onChange,
+    error: objectionTo(field, value),
+    warning: value && field.doubt?.(value),
+  };
   /** What is set stays on offer, also if the user may not list it. */
   const offered = (set: string[]) => [
     ...(options ?? []),

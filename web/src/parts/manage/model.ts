@@ -25,6 +25,8 @@ export interface Field {
   isHalf?: boolean;
   /** Says what is wrong with a value that is not empty. The form can't be sent then. */
   objection?: (value: string) => string | undefined;
+  /** Says why a value that is not empty may not be meant. It can be sent all the same. */
+  doubt?: (value: string) => string | undefined;
   when?: (values: Values) => boolean;
 }
 

@@ -6,7 +6,12 @@ import { t } from './texts';
 
 export const hasExpired = ({ expire }: { expire: number }) => expire > 0 && expire < now();
 
-export const expiryField = (): Field => ({ name: 'expire', label: t('expires'), kind: 'date' });
+export const expiryField = (): Field => ({
+  name: 'expire',
+  label: t('expires'),
+  kind: 'date',
+  doubt: (time) => (hasExpired({ expire: Number(time) }) ? t('dayHasPassed') : undefined),
+});
 
 export const expiryColumn = (): Column<{ expire: number }> => ({
   title: t('expires'),

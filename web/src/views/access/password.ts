@@ -1,4 +1,5 @@
-import { request, useObstacle } from '../../api';
+import { request, useObstacle, useUser } from '../../api';
+import { expireSession } from '../../api/session';
 import { type Field, formAction, showResult, type Values } from '../../parts/manage';
 import { useOwnPassword } from './queries';
 import { t } from './texts';
@@ -13,6 +14,7 @@ export const checkRepeated = ({ password, repeated }: Values) =>
 
 export function usePasswordAction() {
   const own = useOwnPassword('confirmation-password');
+  const self = useUser();
   const general = useObstacle()({});
   return (userid: string, obstacle = general) =>
     formAction(/@(pam|pve)$/.test(userid) ? obstacle : t('directoryPassword'), {
@@ -22,7 +24,8 @@ export function usePasswordAction() {
       check: checkRepeated,
       async run(params) {
         await request('PUT', '/access/password', { userid, ...params });
-        showResult(t('passwordChanged'), t('sessionsEnded'));
+        if (userid === self) expireSession(t('passwordChanged'));
+        else showResult(t('passwordChanged'), t('sessionsEnded'));
       },
     });
 }

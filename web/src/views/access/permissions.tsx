@@ -28,6 +28,7 @@ function useFields(): Field[] {
   const { data: users = [] } = useUsers();
   const { data: groups = [] } = useGroups();
   const { data: roles = [] } = useRoles();
+  const paths = usePaths();
   const holder = (type: Grant['type'], names: string[]): Field => ({
     name: `${type}s`,
     label: t(type),
@@ -39,7 +40,11 @@ function useFields(): Field[] {
     {
       name: 'path',
       label: t('path'),
-      suggestions: usePaths(),
+      suggestions: paths,
+      doubt(path) {
+        const id = /^\/storage\/([^/]+)/.exec(path.trim())?.[1];
+        return id && !paths.includes(`/storage/${id}`) ? t('noSuchStorage', { id }) : undefined;
+      },
       help: t('pathHelp'),
       isKey: true,
       isRequired: true,

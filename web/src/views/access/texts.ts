@@ -290,6 +290,24 @@ export const t = catalogue({
     'Їхні номери, наприклад 100, 101',
   ],
   hasMembers: ['It still has members', 'Er hat noch Mitglieder', '其中仍有成员', 'У ньому ще є учасники'],
+  dayHasPassed: [
+    'This day has passed, so it expires at once.',
+    'Dieser Tag ist vergangen, daher läuft es sofort ab.',
+    '该日期已过，因此将立即过期。',
+    'Цей день уже минув, тому термін дії спливе одразу.',
+  ],
+  otherRealm: [
+    'The name ends in @{realm}: choose that realm, or change the name',
+    'Der Name endet auf @{realm}: Wählen Sie diesen Realm, oder ändern Sie den Namen',
+    '名称以 @{realm} 结尾：请选择该认证域，或更改名称',
+    'Ім’я закінчується на @{realm}: виберіть цю область або змініть ім’я',
+  ],
+  noSuchStorage: [
+    'There is no storage {id}. The permission applies only if one is added under this name.',
+    'Es gibt keinen Speicher {id}. Die Berechtigung gilt erst, wenn einer unter diesem Namen hinzugefügt wird.',
+    '不存在存储 {id}。只有以此名称添加存储后，该权限才会生效。',
+    'Сховища {id} немає. Дозвіл діятиме, лише якщо додати сховище з такою назвою.',
+  ],
 });
 
 export const roleHelp = catalogue({

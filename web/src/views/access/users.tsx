@@ -16,6 +16,7 @@ import {
   removeAction,
   showResult,
   spaced,
+  type Values,
 } from '../../parts/manage';
 import { Fact } from '../../parts/section';
 import { Named, StateText } from '../../parts/state';
@@ -87,8 +88,17 @@ function useAdd(obstacle?: string) {
       ...passwordFields({ when: ({ realm }) => realm === 'pve' }),
       ...useFields().map((field) => ({ ...field, isAdvanced: field.name !== 'groups' })),
     ],
-    check: (values) => (values.realm === 'pve' ? checkRepeated(values) : undefined),
-    run: (params, { userid = '', realm }) =>
+    suggest({ userid = '' }): Values {
+      const named = realms.find(({ value }) => userid.trim().endsWith(`@${value}`));
+      return named ? { realm: named.value } : {};
+    },
+    check(values) {
+      const { userid = '', realm } = values;
+      const other = realms.find(({ value }) => value !== realm && userid.trim().endsWith(`@${value}`));
+      if (other) return t('otherRealm', { realm: other.value });
+      return realm === 'pve' ? checkRepeated(values) : undefined;
+    },
+    run: ({ userid = '', ...params }, { realm }) =>
       request('POST', '/access/users', {
         ...params,
         userid: userid.endsWith(`@${realm}`) ? userid : `${userid}@${realm}`,

@@ -7,6 +7,7 @@ import { ErrorNote, Loaded } from '../../parts/feedback';
 import { bandwidthField, FormDialog, inKibibytes, m } from '../../parts/manage';
 import { StateText } from '../../parts/state';
 import { Radio } from '../../pf';
+import { resourceOf, useTargets } from '../ha/queries';
 import { type Guest, labelOf } from './queries';
 import { diskText, t } from './texts';
 
@@ -59,9 +60,12 @@ export function Migrate({
   const mayCheckDisks = !useObstacle()({ privilege: 'Sys.Audit', readOnly: true });
   const others = useCluster().nodes.filter(({ name }) => name !== guest.node);
   const [target, setTarget] = useState('');
+  const { data: resources } = useApi<Schema<'HaResource'>[]>(isUnderHa ? '/cluster/ha/resources' : undefined);
+  const { data: verdictsOfHa } = useTargets(resourceOf(guest, resources)?.sid, true);
+  const refusalOfHa = (name: string) => reasonText(verdictsOfHa?.find(({ node }) => node === name)?.reason);
   const refusalOf = (node: string) =>
     data?.allowed_nodes.includes(node)
-      ? undefined
+      ? refusalOfHa(node)
       : (reasonText(data?.not_allowed_nodes[node]?.reason) ?? (error ? word('unknown') : t('checking')));
   const intro = (
     <>
@@ -78,7 +82,7 @@ export function Migrate({
             name="target"
             label={name}
             description={online ? (refusalOf(name) ?? t('possible')) : word('offline')}
-            isDisabled={!online}
+            isDisabled={!online || !!refusalOfHa(name)}
             isChecked={name === target}
             onChange={() => setTarget(name)}
           />

@@ -347,6 +347,12 @@ export const t = catalogue({
     '即使它是客户机某个磁盘的副本，也以可写方式挂接',
     'Приєднати для запису, навіть якщо це копія одного з дисків машини',
   ],
+  ioOfDevices: [
+    'All I/O on the devices of its disks, also that of a backup, a move or a scan by the node.',
+    'Alle Zugriffe auf die Geräte seiner Disks, auch die einer Sicherung, einer Verschiebung oder eines Suchlaufs des Knotens.',
+    '其磁盘设备上的全部 I/O，包括备份、移动或节点扫描产生的 I/O。',
+    'Усе введення-виведення на пристроях її дисків, зокрема від копіювання, переміщення чи сканування вузлом.',
+  ],
 });
 
 export const diskText = catalogue({

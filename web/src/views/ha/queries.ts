@@ -1,4 +1,4 @@
-import { useApi } from '../../api';
+import { path, useApi } from '../../api';
 import type { Schema } from '../../api/types';
 import type { Guest } from '../guests/queries';
 
@@ -23,4 +23,12 @@ export function useStatusOf(wanted: Status['type']) {
 export const resourceOf = ({ id, name = id }: Guest, resources: Resource[] = []) =>
   resources.find(({ sid, domain }) =>
     domain ? domain === name : sid === `vm:${id}` || sid === `vm:${name}`,
+  );
+
+/** HA's dry run of a move to each node. It is about this moment, so it is not kept for the next dialog. */
+export const useTargets = (sid: string | undefined, online: boolean) =>
+  useApi<{ node: string; reason?: string }[]>(
+    sid && path`/cluster/ha/resources/${sid}/targets`,
+    { online },
+    { gcTime: 0 },
   );

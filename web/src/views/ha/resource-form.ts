@@ -47,13 +47,13 @@ export function useAddResource() {
       },
       { name: 'unit', label: t('unit'), isLocal: true, isRequired: true, when: ({ guest }) => !guest },
       { ...volumesField(), when: ({ guest }) => !guest },
-      ...fields.map((field) =>
-        field.name === 'state' && guests.length === 1 && !guests[0]?.running
-          ? { ...field, initial: 'stopped' }
-          : field,
-      ),
+      ...fields,
       { name: 'accept-softdog', label: t('acceptSoftdog'), kind: 'flag', isAdvanced: true },
     ],
+    suggest({ guest }) {
+      const chosen = guests.find(({ id, name = id }) => name === guest);
+      return { state: chosen && !chosen.running ? 'stopped' : 'started' };
+    },
     warns: true,
     run: (params, { guest, unit }) =>
       request('POST', '/cluster/ha/resources', { ...params, sid: guest ? `vm:${guest}` : `unit:${unit}` }),

@@ -1,13 +1,22 @@
 import { path, request, useObstacle } from '../../api';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
-import { editAction, formAction, type FormSpec, ItemList, m, named } from '../../parts/manage';
+import { openDialog } from '../../parts/dialog-host';
+import { editAction, type Field, FormDialog, formAction, ItemList, m, named } from '../../parts/manage';
 import { Named, StateText } from '../../parts/state';
 import { useNow } from '../../parts/time';
 import { useGuests } from '../guests/queries';
 import { t as guestText } from '../guests/texts';
 import { reasonOf, stateOf } from './model';
-import { CONSOLE, resourceOf, type Status, useResources, useStatus, useStatusOf } from './queries';
+import {
+  CONSOLE,
+  resourceOf,
+  type Status,
+  useResources,
+  useStatus,
+  useStatusOf,
+  useTargets,
+} from './queries';
 import { useAddResource, useResourceFields, volumesField } from './resource-form';
 import { states, t } from './texts';
 
@@ -29,16 +38,34 @@ const ResourceState = ({ row }: { row: Status }) => (
   </StateText>
 );
 
-const moveForm = (how: 'migrate' | 'relocate', sid: string, nodes: string[]): FormSpec => ({
-  title: how === 'migrate' ? guestText('migrateNamed', { name: sid }) : t('relocateNamed', { sid }),
-  intro: t(`${how}Help`),
-  fields: [{ name: 'node', label: m('target'), options: named(nodes), isKey: true, isRequired: true }],
-  command: ['ha', how, sid],
-  run: (params) =>
-    how === 'migrate'
-      ? request('POST', path`/cluster/ha/resources/${sid}/migrate`, params)
-      : request('POST', path`/cluster/ha/resources/${sid}/relocate`, params),
-});
+type How = 'migrate' | 'relocate';
+
+interface MoveProps {
+  how: How;
+  sid: string;
+  nodes: string[];
+  onClose: () => void;
+}
+
+function Move({ how, sid, nodes, onClose }: MoveProps) {
+  const { data: targets = [] } = useTargets(sid, how === 'migrate');
+  const refusalOf = (name: string) => reasonText(targets.find(({ node }) => node === name)?.reason);
+  const target: Field = { name: 'node', label: m('target'), options: named(nodes), objection: refusalOf };
+  return (
+    <FormDialog
+      title={how === 'migrate' ? guestText('migrateNamed', { name: sid }) : t('relocateNamed', { sid })}
+      intro={t(`${how}Help`)}
+      fields={[{ ...target, initial: nodes.find((node) => !refusalOf(node)), isKey: true, isRequired: true }]}
+      command={['ha', how, sid]}
+      run={(params) =>
+        how === 'migrate'
+          ? request('POST', path`/cluster/ha/resources/${sid}/migrate`, params)
+          : request('POST', path`/cluster/ha/resources/${sid}/relocate`, params)
+      }
+      onClose={onClose}
+    />
+  );
+}
 
 function useActions(obstacle?: string) {
   const { data: resources } = useResources();
@@ -51,9 +78,14 @@ function useActions(obstacle?: string) {
       .filter(({ node, state }) => node !== row.node && state === 'active')
       .map(({ node = '' }) => node);
     const stuck = obstacle ?? (targets.length === 0 ? t('noTarget') : undefined);
+    const move = (how: How, label: string, obstacle?: string) => ({
+      label: `${label}…`,
+      obstacle,
+      run: () => openDialog((onClose) => <Move how={how} sid={sid} nodes={targets} onClose={onClose} />),
+    });
     return [
-      formAction(isUnit ? t('unitsRestart') : stuck, moveForm('migrate', sid, targets), guestText('migrate')),
-      formAction(stuck, moveForm('relocate', sid, targets), t('relocate')),
+      move('migrate', guestText('migrate'), isUnit ? t('unitsRestart') : stuck),
+      move('relocate', t('relocate'), stuck),
       editAction(obstacle, sid, {
         fields: isUnit ? [...fields, volumesField()] : fields,
         current: { ...resources?.find((one) => one.sid === sid), ...row, state: row.request_state },

@@ -3,14 +3,14 @@ import { LoginForm } from './login-form';
 import { t } from './texts';
 
 /** Stands over the page, so that what was typed there survives. */
-export const LoginAgain = ({ user }: { user: string }) => (
+export const LoginAgain = ({ user, cause }: { user: string; cause?: string }) => (
   <Modal
     isOpen
     width="25rem"
     aria-labelledby="login-again"
     elementToFocus="[aria-labelledby=login-again] [autocomplete=current-password]"
   >
-    <ModalHeader title={t('expired')} labelId="login-again" />
+    <ModalHeader title={cause ?? t('expired')} labelId="login-again" />
     <ModalBody>
       <LoginForm knownUser={user} />
     </ModalBody>

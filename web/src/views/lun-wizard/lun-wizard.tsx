@@ -1,5 +1,4 @@
 // LUN, volume group and storage in one go. The task is in the address, so a reload shows where it stands.
-import { useState } from 'react';
 import { Redirect } from 'wouter';
 import { path, useApi } from '../../api';
 import { word } from '../../i18n/words';
@@ -12,11 +11,12 @@ import { useLun, useSan } from '../san/queries';
 import { isRunning, outcomeOf } from '../tasks/model';
 import { useTask } from '../tasks/queries';
 import { TaskPanel } from '../tasks/task-panel';
-import { baseOf, type Draft, type Target } from './model';
+import { baseOf, type Target } from './model';
 import { Questions } from './questions';
 import { CONTENTS } from './steps';
 import { t } from './texts';
 import { Unfinished } from './unfinished';
+import { useAnswers } from './use-answers';
 import './lun-wizard.css';
 
 export function LunWizard() {
@@ -24,7 +24,7 @@ export function LunWizard() {
   const [wwid] = useQueryParam('wwid');
   const [via] = useQueryParam('via');
   const [upid, setUpid] = useQueryParam('task');
-  const [draft, setDraft] = useState<Draft>({ wwid, via, vgname: '', content: CONTENTS });
+  const [{ draft, index }, setAnswers] = useAnswers({ wwid, via, vgname: '', content: CONTENTS });
   const base = baseOf(useLun(draft.wwid).data, useApi<Target[]>('/storage').data);
   const { data: task, error } = useTask(upid);
   const isOver = task ? !isRunning(task) : !!error;
@@ -48,9 +48,11 @@ export function LunWizard() {
                 <Questions
                   san={san}
                   draft={{ ...draft, base }}
-                  change={(changes) => setDraft({ ...draft, ...changes })}
+                  index={index}
+                  change={(changes) => setAnswers({ draft: { ...draft, ...changes }, index })}
+                  go={(next) => setAnswers({ draft, index: next })}
                   onStart={(started) => {
-                    setDraft({ ...draft, erase: undefined });
+                    setAnswers({ draft: { ...draft, erase: undefined }, index: 0 });
                     setUpid(started);
                   }}
                 />

@@ -30,6 +30,8 @@ import { SETUPS, useCheck, type Check } from './use-check';
 interface Props {
   san: San;
   draft: Draft;
+  index: number;
+  go: (index: number) => void;
   change: (changes: Partial<Draft>) => void;
   onStart: (upid: string) => void;
 }
@@ -58,9 +60,9 @@ function useStepFocus(step: Step) {
   return box;
 }
 
-export function Questions({ san, draft, change, onStart }: Props) {
-  const [index, setIndex] = useState(0);
+export function Questions({ san, draft, index, go, change, onStart }: Props) {
   const step = STEPS[index] ?? 'check';
+  const [awaited, setAwaited] = useState<{ index: number; params: string }>();
   const box = useStepFocus(step);
   const lun = san.luns.find(({ wwid }) => wwid === draft.wwid);
   const check = useCheck(draft);
@@ -72,12 +74,20 @@ export function Questions({ san, draft, change, onStart }: Props) {
   function submit() {
     if (obstacle || add.isPending) return;
     if (step === 'check') add.mutate();
-    else setIndex(index + 1);
+    else if (step === 'lun') go(index + 1);
+    else setAwaited({ index, params: JSON.stringify(paramsOf(draft)) });
   }
+
+  // A name is left only after its check, so that a refusal shows where the name was typed.
+  const isAwaited = awaited?.index === index && awaited.params === JSON.stringify(paramsOf(draft));
+  useEffect(() => {
+    if (isAwaited && !check.isChecking && !obstacle) go(index + 1);
+  });
+  if (awaited && !isAwaited) setAwaited(undefined);
 
   return (
     <div className="wizard">
-      <StepList index={index} hasTarget={!!draft.via} go={setIndex} />
+      <StepList index={index} hasTarget={!!draft.via} go={go} />
       <div ref={box} className="titled">
         <h2 tabIndex={-1}>{t(`${step}Question`)}</h2>
         <ApiForm
@@ -98,17 +108,15 @@ export function Questions({ san, draft, change, onStart }: Props) {
       <Plan draft={draft} lun={lun} locking={check.data?.locking} answered={index} />
       <div className="wizard-foot">
         <div className="ways">
-          <Button variant="secondary" isDisabled={index === 0} onClick={() => setIndex(index - 1)}>
+          <Button variant="secondary" isDisabled={index === 0} onClick={() => go(index - 1)}>
             {t('back')}
           </Button>
           <ActionButton
             type="submit"
-            // A double click on Next must not answer the following step, too.
-            onClick={(event) => event.detail > 1 && event.preventDefault()}
             form={FORM_ID}
             variant={erases ? 'danger' : 'primary'}
             obstacle={obstacle}
-            isLoading={add.isPending || undefined}
+            isLoading={add.isPending || (isAwaited && check.isChecking) || undefined}
           >
             {t(step !== 'check' ? 'next' : erases ? 'eraseAndAdd' : 'add', { storage: storageId(draft) })}
           </ActionButton>

@@ -106,6 +106,7 @@ export function Move(props: DialogProps) {
   const { target, setStorage, fields, options, destroys, obstacle } = useChoices(format, plan.data);
   const [isMoving, setMoving] = useState(false);
   const storage = target?.storage;
+  const mayConvert = volume.content === 'images' && !!site.type?.formats.includes('qcow2');
   const flags = Object.entries(useCluster().nodes.length > 1 ? { ...options, node } : options);
 
   async function run(follow: Follow) {
@@ -135,7 +136,15 @@ export function Move(props: DialogProps) {
       ) : (
         <>
           <Loaded query={plan}>
-            {(rows) => <Targets node={node} rows={rows} chosen={storage} onChoose={setStorage} />}
+            {(rows) => (
+              <Targets
+                node={node}
+                rows={rows}
+                chosen={storage}
+                mayConvert={mayConvert}
+                onChoose={setStorage}
+              />
+            )}
           </Loaded>
           {target && <Outcome node={node} target={target} />}
           {target && <Reach target={target} />}

@@ -130,4 +130,10 @@ export const t = catalogue({
     'Частина незавершеного переміщення',
   ],
   bestFormat: ['Automatic', 'Automatisch', '自动', 'Автоматично'],
+  convertHere: [
+    'It is here already. To convert it here, choose another format below.',
+    'Es liegt schon hier. Um es hier umzuwandeln, wählen Sie unten ein anderes Format.',
+    '卷已在此存储上。要在此转换，请在下方选择其他格式。',
+    'Том уже тут. Щоб перетворити його тут, виберіть нижче інший формат.',
+  ],
 });

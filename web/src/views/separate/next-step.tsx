@@ -1,8 +1,9 @@
 import { finished, request, useChange } from '../../api';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton, ActionMenu } from '../../parts/actions';
-import { ErrorNote, Sentence } from '../../parts/feedback';
+import { ErrorNote } from '../../parts/feedback';
 import { SameAs } from '../../parts/same-as';
+import { Sentence } from '../../parts/sentence';
 import { StateText } from '../../parts/state';
 import { RunningTask } from '../tasks/running-task';
 import { Release } from './endings';

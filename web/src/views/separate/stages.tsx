@@ -1,6 +1,6 @@
 import { list, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
-import { Sentence } from '../../parts/feedback';
+import { Sentence } from '../../parts/sentence';
 import { StateIcon } from '../../parts/state';
 import { type Separation, type Stage, stagesOf } from './model';
 import { stageHelp, stageState, stageTitle, t } from './texts';

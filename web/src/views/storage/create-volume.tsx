@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { ApiError, request, useApi } from '../../api';
+import { useMay } from '../../api/obstacle';
 import type { Definition } from '../../api/types';
 import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
@@ -10,7 +11,7 @@ import { sizeParam } from './size-param';
 import { t } from './texts';
 import { GuestField, SizeField } from './volume-dialogs';
 
-/** Zeroing may take longer than a browser waits. The task bar then shows the rest. */
+/** Zeroing may take longer than a browser waits. The answer then names a task. */
 async function allocate(site: Site, params: Record<string, string | undefined>) {
   const route = `${site.route}/content`;
   try {
@@ -37,7 +38,11 @@ export function CreateVolume({ site, onClose }: { site: Site; onClose: () => voi
     definition?.['snapshot-as-volume-chain'] && !definition.format ? 'qcow2' : '',
   );
   const [filename, setFilename] = useState('');
-  const size = sizeParam(gibibytes);
+  // On a storage of files, a subvol is a plain directory.
+  const hasSize = format !== 'subvol' || site.type?.naming !== 'file';
+  const size = hasSize ? sizeParam(gibibytes) : '0';
+  const seesAll = useMay('Datastore.Allocate', `/storage/${site.storage.id}`);
+  const seesGuest = useMay('VM.Config.Disk', `/vms/${vmid}`);
   const formats = site.type?.formats.map((value) => ({ value, label: value })) ?? [];
   return (
     <Dialog
@@ -59,10 +64,11 @@ export function CreateVolume({ site, onClose }: { site: Site; onClose: () => voi
       <GuestField
         value={typedVmid}
         onChange={setVmid}
+        warning={vmid && !seesAll && !seesGuest ? t('willBeHidden', { vmid }) : undefined}
         isRequired={!free}
         placeholder={free && t('freeId', { id: free })}
       />
-      <SizeField label={`${word('size')} (GiB)`} value={gibibytes} onChange={setGibibytes} />
+      {hasSize && <SizeField label={`${word('size')} (GiB)`} value={gibibytes} onChange={setGibibytes} />}
       {formats.length > 1 && (
         <SelectField
           name="format"

@@ -506,4 +506,10 @@ export const t = catalogue({
     '{node} 将释放 {volume}，以便其他节点使用。数据将保留。',
     '{node} звільнить {volume}, щоб ним міг скористатися інший вузол. Дані залишаться.',
   ],
+  willBeHidden: [
+    'You will not see this volume: it belongs to guest {vmid}, for which you lack VM.Config.Disk.',
+    'Sie werden dieses Volume nicht sehen: Es gehört zum Gast {vmid}, für den Ihnen VM.Config.Disk fehlt.',
+    '您将看不到此卷：它属于客户机 {vmid}，而您对其没有 VM.Config.Disk 权限。',
+    'Ви не побачите цей том: він належить машині {vmid}, для якої вам бракує VM.Config.Disk.',
+  ],
 });

@@ -66,7 +66,7 @@ function useSource({ site, dropped, resumed }: Props) {
           type="url"
           help={t('urlHelp', { node: site.status.node })}
           value={url}
-          onChange={setUrl}
+          onChange={(text) => setUrl(text.trim())}
           isRequired
         />
       ) : (
@@ -156,7 +156,7 @@ export function UploadDialog(props: Props) {
       if (!isClosed.current) startUpload(upload, state);
     } else {
       const started = await request<string>('POST', `${route}/download-url`, {
-        url: url?.trim(),
+        url,
         content,
         filename,
         ...checksumParams(checksum),
