@@ -22,6 +22,7 @@
 #include "core/nodes/stream.h"
 #include "core/storage/identity.h"
 #include "core/storage/sharing.h"
+#include "core/storage/storage-aliases.h"
 #include "core/storage/storage.h"
 #include "core/storage/discard.h"
 #include "core/storage/dry-run-result.h"
@@ -120,7 +121,7 @@ static void check_path(const DryRun *t)
 }
 
 /* Warns of another storage on the same pool or export. That is no error, as the two may differ in their options. */
-static void warn_of_alias(const DryRun *t, json_object *row)
+static void warn_of_alias(const DryRun *t, const StorageConfig *same_pool, json_object *row)
 {
         AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
         int r = strlist_split(&keys, storage_get_traits(t->storage)->source ?: "", " ");
@@ -128,9 +129,9 @@ static void warn_of_alias(const DryRun *t, json_object *row)
         const StorageConfig *alias = name ? find_alias(t, (const char *const *) keys.items) : NULL;
         char text[600];
 
-        if (!alias)
+        if (!alias && !same_pool)
                 return;
-        (void) snprintf(text, sizeof(text), ALIAS_TEXT, alias->id, name);
+        (void) snprintf(text, sizeof(text), ALIAS_TEXT, (alias ?: same_pool)->id, name ?: t->storage->type_name);
         (void) json_add_string(row, "warning", text);
 }
 
@@ -352,6 +353,22 @@ static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
         return r;
 }
 
+/* Finds a storage that reaches the new storage's pool in another way. `id` is what a node has found there, or NULL. */
+static const StorageConfig *find_same_pool(Job *j, const DryRun *t, const char *id)
+{
+        for (size_t i = 0; id && i < t->after->n_storages; i++) {
+                const StorageConfig *other = t->after->storages[i];
+                const IdentityCall call = { .storage = other->id, .mark = "none" };
+                struct storaged_error ignored = STORAGED_ERROR_INIT; /* aliases are compared again after the addition */
+                AUTO_JSON *answer = NULL;
+
+                if (storage_aliases_are_namesakes(t->storage, other) &&
+                    job_identify(j, &call, &answer, &ignored) >= 0 && str_eq(json_get_string(answer, "id"), id))
+                        return other;
+        }
+        return NULL;
+}
+
 static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
 {
         static const char *const shown[] = { "tried", "ms", "total", "avail", "detail", "warning", "field", NULL };
@@ -362,6 +379,8 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
         if (choose_nodes(job_get_core(j), t, &nodes) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         r = nodes.n > 0 ? ask(j, t, nodes.items, "none", &answers, err) : 0;
+        const StorageConfig *same_pool =
+                answers.n > 0 ? find_same_pool(j, t, json_get_string(answers.items[0].data, "id")) : NULL;
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 json_object *row = dry_run_result_get_node(t->verdict, a->node);
@@ -375,7 +394,7 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
                 }
                 if (has_sharing_warning && !str_skip(json_get_string(row, "warning") ?: "", TRIAL_QEMU_DENIED))
                         (void) json_add_string(row, "warning", t->sharing.warning);
-                warn_of_alias(t, row);
+                warn_of_alias(t, same_pool, row);
                 message_code_annotate(row, "warning");
         }
         return able.n > 1 && t->storage->type->sharing != STORAGED_SHARED_NO ? prove(j, t, &able, err) : r;

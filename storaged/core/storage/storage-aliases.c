@@ -191,8 +191,7 @@ static bool is_pool(const StorageConfig *s)
         return has_guest_disks(s) && !storage_has_files(s) && storage_get_traits(s)->cluster_id_length > 0;
 }
 
-/* Whether two storages name the same pool, but reach their cluster in different ways. Only its id tells more. */
-static bool are_namesake_pools(const StorageConfig *a, const StorageConfig *b)
+bool storage_aliases_are_namesakes(const StorageConfig *a, const StorageConfig *b)
 {
         AUTO(freep) char *pool_a = NULL, *pool_b = NULL;
 
@@ -205,7 +204,7 @@ static bool need_comparison_with_each_other(const StorageConfig *a, const Storag
 {
         if (a == b || !has_guest_disks(a) || !has_guest_disks(b))
                 return false;
-        return (storage_has_files(a) && storage_has_files(b)) || are_namesake_pools(a, b);
+        return (storage_has_files(a) && storage_has_files(b)) || storage_aliases_are_namesakes(a, b);
 }
 
 static bool needs_comparison(const Config *config, const StorageConfig *s)
@@ -213,7 +212,7 @@ static bool needs_comparison(const Config *config, const StorageConfig *s)
         if (!is_pool(s))
                 return has_guest_disks(s) && storage_has_files(s);
         for (size_t i = 0; i < config->n_storages; i++)
-                if (are_namesake_pools(s, config->storages[i]))
+                if (storage_aliases_are_namesakes(s, config->storages[i]))
                         return true;
         return false;
 }
@@ -399,7 +398,7 @@ static int compare_pools(Job *j, Comparison *k)
                         const PairName pair =
                                 name_pair(storage_get_source(one->storage), storage_get_source(other->storage));
 
-                        if (other->has_answered && are_namesake_pools(one->storage, other->storage))
+                        if (other->has_answered && storage_aliases_are_namesakes(one->storage, other->storage))
                                 TRY(json_add_bool01(k->pairs, pair.text, str_eq(one->cluster_id, other->cluster_id)));
                 }
         }

@@ -28,6 +28,8 @@ void storage_aliases_list_undecided(Core *c, const char *storage, StrList *ret);
  * nothing at all is known about the pair.
  */
 void storage_aliases_list_unseen(Core *c, const char *storage, StrList *ret);
+/* Whether two storages name the same pool, but reach their cluster in different ways. Only its id tells more. */
+bool storage_aliases_are_namesakes(const StorageConfig *a, const StorageConfig *b);
 /* Compares the storages now, and waits at most a few seconds for the result. */
 int job_storage_aliases_compare(Job *j, struct storaged_error *err);
 /* Tells whether the previous storage with this id kept its data in another place. */
