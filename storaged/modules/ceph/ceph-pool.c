@@ -169,7 +169,7 @@ static int new_pool_init(Core *c, NewPool *p, const CephPoolCreate *create, stru
         int r = ceph_get_args(c, &p->args, &create->call, err);
 
         if (r >= 0)
-                r = ceph_get_storages(c, &p->args, create->pool, &users);
+                r = ceph_get_storages(c, &p->args, NULL, create->pool, &users);
         p->pool = create->pool;
         p->storage = create->add_storage;
         p->content = create->content;

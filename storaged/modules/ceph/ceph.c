@@ -43,25 +43,25 @@ bool ceph_is_storage(const StorageConfig *s)
 }
 
 /* Until both clusters have answered, their monitors are compared. Those in ceph.conf may be any. */
-static bool is_same_cluster(const Core *c, const StorageConfig *s, const Pairs *p)
+static bool is_same_cluster(const Core *c, const StorageConfig *s, const Pairs *p, const char *fsid)
 {
         const char *theirs = storage_config_get(s, "monhost"), *ours = pairs_get(p, "monhost");
         const char *their_fsid = ceph_clusters_find_fsid(ceph_clusters_get(c), theirs);
-        const char *our_fsid = ceph_clusters_find_fsid(ceph_clusters_get(c), ours);
+        const char *our_fsid = fsid ?: ceph_clusters_find_fsid(ceph_clusters_get(c), ours);
 
         if (our_fsid && their_fsid)
                 return str_eq(our_fsid, their_fsid);
         return !ours || !theirs || str_eq(ours, theirs);
 }
 
-int ceph_get_storages(Core *c, const Pairs *p, const char *pool, StrBuf *ret)
+int ceph_get_storages(Core *c, const Pairs *p, const char *fsid, const char *pool, StrBuf *ret)
 {
         static const char *const keys[] = { "pool", "data-pool" };
 
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (!str_eq(s->type_name, "rbd") || !is_same_cluster(c, s, p))
+                if (!str_eq(s->type_name, "rbd") || !is_same_cluster(c, s, p, fsid))
                         continue;
                 for (size_t k = 0; k < 2; k++) {
                         const char *name = storage_config_get(s, keys[k]);
@@ -97,7 +97,7 @@ int ceph_get_args(Core *c, Pairs *p, const CephCall *call, struct storaged_error
 static int add_storages(Core *c, Pairs *p)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        int r = ceph_get_storages(c, p, NULL, &b);
+        int r = ceph_get_storages(c, p, NULL, NULL, &b);
 
         return r >= 0 && b.len > 0 ? add_new(p, "storages", b.data) : r;
 }

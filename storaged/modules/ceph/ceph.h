@@ -43,5 +43,8 @@ int job_ceph_pool_create(Job *j, const CephPoolCreate *create, struct storaged_e
 bool ceph_is_storage(const StorageConfig *s);
 /* Adds the call's own pairs, then the connection of the storage that it names. */
 int ceph_get_args(Core *c, Pairs *ret, const CephCall *call, struct storaged_error *err);
-/* The cluster's rbd storages on that pool: "a, b". `pool` NULL: all of them, with their pools: "a=kube b=rbd". */
-int ceph_get_storages(Core *c, const Pairs *connection, const char *pool, StrBuf *ret);
+/*
+ * The cluster's rbd storages on that pool: "a, b". `pool` NULL: all of them, with their pools: "a=kube b=rbd".
+ * `fsid` is that of the cluster, or NULL if the caller has not asked for it.
+ */
+int ceph_get_storages(Core *c, const Pairs *connection, const char *fsid, const char *pool, StrBuf *ret);

@@ -69,11 +69,16 @@ static void add_access(const Core *c, const StorageConfig *s, CephAccesses *all)
         VEC_APPEND(all, access);
 }
 
-static bool is_due(const CephAccess *access)
+/* All are asked together, so that an outage does not make the key with the older answer look like the better one. */
+static bool is_any_due(const CephAccesses *all)
 {
-        const uint64_t kept_usec = access->has_failed ? FAILURE_KEPT_USEC : ANSWER_KEPT_USEC;
+        VEC_EACH (one, all) {
+                const uint64_t kept_usec = one->has_failed ? FAILURE_KEPT_USEC : ANSWER_KEPT_USEC;
 
-        return access->is_enabled && (access->asked_usec == 0 || now_usec() - access->asked_usec > kept_usec);
+                if (one->is_enabled && (one->asked_usec == 0 || now_usec() - one->asked_usec > kept_usec))
+                        return true;
+        }
+        return false;
 }
 
 static int ask(Job *j, size_t i, void *all, struct storaged_error *err)
@@ -84,7 +89,7 @@ static int ask(Job *j, size_t i, void *all, struct storaged_error *err)
         AUTO(pairs_deinit) Pairs args = { 0 };
         AUTO_JSON *answer = NULL;
 
-        if (!is_due(access) || ceph_get_args(job_get_core(j), &args, &call, &ignored) < 0)
+        if (!access->is_enabled || ceph_get_args(job_get_core(j), &args, &call, &ignored) < 0)
                 return 0;
         const ActionCall action = { "rbd", call.action, .args = args.items, .n_args = args.n };
         access->has_failed = job_act_here(j, &action, &answer, &ignored) < 0;
@@ -106,7 +111,8 @@ int job_ceph_clusters_update(Job *j, struct storaged_error *err)
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (ceph_is_storage(c->config->storages[i]))
                         add_access(c, c->config->storages[i], &all);
-        TRY(job_each(j, all.n, ASKED_AT_ONCE, ask, &all, err));
+        if (is_any_due(&all))
+                TRY(job_each(j, all.n, ASKED_AT_ONCE, ask, &all, err));
 
         CephAccesses *kept = module_get_state(c, &ceph_clusters_state);
         accesses_deinit(kept);

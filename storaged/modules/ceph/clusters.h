@@ -22,7 +22,7 @@ typedef struct CephAccess {
 
 typedef VEC(CephAccess) CephAccesses;
 
-/* Asks the clusters whose last answer is old. One that does not answer delays this by a few seconds. */
+/* Asks the clusters if a last answer is old. One that does not answer delays this by a few seconds. */
 int job_ceph_clusters_update(Job *j, struct storaged_error *err);
 /* Returns the result of the last update, which is valid until the calling job waits. */
 const CephAccesses *ceph_clusters_get(const Core *c);

@@ -3,18 +3,35 @@
 #include "modules/ceph/pool-removal.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/action.h"
 #include "core/storage/definition.h"
 #include "modules/ceph/clusters.h"
+#include "wire/json.h"
+
+/* The caller may name monitors that no storage has, so the cluster itself is asked for its id. */
+static int ask_for_login(Job *j, const Pairs *args, json_object **ret, struct storaged_error *err)
+{
+        static const char *const keys[] = { "monhost", "username", "keyring" };
+        struct storaged_pair connection[ELEMENTSOF(keys)];
+        ActionCall action = { "rbd", "ceph-login", .args = connection };
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (pairs_get(args, keys[i]))
+                        connection[action.n_args++] = (struct storaged_pair) { keys[i], pairs_get(args, keys[i]) };
+        return job_act_here(j, &action, ret, err);
+}
 
 static int list_storages(Job *j, const PoolRemoval *spec, const Pairs *args, StrList *ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+        AUTO_JSON *login = NULL;
 
-        alloc_check(ceph_get_storages(job_get_core(j), args, spec->pool, &names) >= 0);
+        TRY(ask_for_login(j, args, &login, err));
+        alloc_check(ceph_get_storages(job_get_core(j), args, json_get_string(login, "fsid"), spec->pool, &names) >= 0);
         if (names.len == 0)
                 return 0;
         if (!spec->removes_storages)
@@ -30,10 +47,8 @@ static int check_same_cluster(const Core *c, const Pairs *args, const char *stor
 {
         const char *ours = pairs_get(args, "monhost");
         const char *theirs = storage_config_get(config_find(c->config, storage), "monhost");
-        const bool are_known = ceph_clusters_find_fsid(ceph_clusters_get(c), ours) &&
-                               ceph_clusters_find_fsid(ceph_clusters_get(c), theirs);
 
-        if (are_known || str_eq(ours ?: "", theirs ?: ""))
+        if (ceph_clusters_find_fsid(ceph_clusters_get(c), theirs) || str_eq(ours ?: "", theirs ?: ""))
                 return 0;
         return error_set(err, -EBUSY,
                          MSG(STORAGE_MAY_USE_POOL,
