@@ -164,7 +164,6 @@ static const Verb backup_verbs[] = {
         { .name = "guest restore",
           .text = "Restore a libvirt guest from its backup. It gets new volumes, and nothing is overwritten.",
           .arguments = "volume",
-          .omits = "dry-run",
           .params = limit_params,
           .flags = VERB_EXACT,
           .method = "POST",

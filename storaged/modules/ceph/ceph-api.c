@@ -230,14 +230,18 @@ static int run_remove_pool(Job *j, Request *r, json_object **ret, struct storage
 {
         AUTO(deinit_borrowed_pairs) Pairs pairs = { 0 };
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const bool is_question = str_eq(r->method, "GET");
 
         TRY(check_may_change(r, err));
         TRY(collect(r, &pairs));
-        const PoolRemoval spec = { .call = { "ceph-pool-destroy", request_get(r, "storage"), pairs.items, pairs.n,
-                                             r->user, is_dry_run(r) && params_get_bool(&r->params, "sync", false) },
-                                   .pool = request_get(r, "pool"),
-                                   .removes_storages = params_get_bool(&r->params, "remove_storages", false),
-                                   .is_dry_run = is_dry_run(r) };
+        if (is_question)
+                VEC_APPEND(&pairs, ((struct storaged_pair) { "dry-run", "1" }));
+        const PoolRemoval spec = {
+                .call = { "ceph-pool-destroy", request_get(r, "storage"), pairs.items, pairs.n, r->user, is_question },
+                .pool = request_get(r, "pool"),
+                .removes_storages = params_get_bool(&r->params, "remove_storages", false),
+                .is_dry_run = is_question || is_dry_run(r),
+        };
         TRY(job_ceph_pool_remove(j, &spec, &storages, err));
         if (spec.is_dry_run)
                 *ret = JSON_OBJECT(J_VALUE("storages", json_array()));
@@ -266,7 +270,7 @@ static void get_index(Request *r)
                     "repair", "rules", "status" } },
                 { "/nodes/{node}/ceph/cfg", { "db", "raw" } },
                 { "/nodes/{node}/ceph/osd/{osdid}", { "metadata" } },
-                { "/nodes/{node}/ceph/pool/{pool}", { "status" } },
+                { "/nodes/{node}/ceph/pool/{pool}", { "removal", "status" } },
                 { "/cluster/ceph", { "flags", "metadata", "status" } },
         };
 
@@ -398,6 +402,9 @@ static const ParamSpec set_params[] = {
         { 0 },
 };
 
+#define REMOVE_STORAGES \
+        { .name = "remove_storages", .type = PARAM_BOOLEAN, .description = "Also remove the storages on the pool." }
+
 static const ParamSpec destroy_params[] = {
         CONNECTION,
         TEXT("client", "client", "Also remove this Ceph user."),
@@ -405,12 +412,11 @@ static const ParamSpec destroy_params[] = {
           .type = PARAM_BOOLEAN,
           .arg = "dry-run",
           .description = "Only say whether it could be removed." },
-        { .name = "sync",
-          .type = PARAM_BOOLEAN,
-          .description = "With dry-run: answer with the result, without a task." },
-        { .name = "remove_storages", .type = PARAM_BOOLEAN, .description = "Also remove the storages on the pool." },
+        REMOVE_STORAGES,
         { 0 },
 };
+
+static const ParamSpec removal_params[] = { CONNECTION, REMOVE_STORAGES, { 0 } };
 
 #define AUDIT PERMIT("/", PRIV_SYS_AUDIT)
 #define MODIFY PERMIT("/", PRIV_SYS_MODIFY)
@@ -464,6 +470,11 @@ const Route ceph_routes[] = {
                                    "removing storages needs /storage: Datastore.Allocate"),
           .description = "Removes a pool that is not used by a storage, an image or another application; a task.",
           .job = { "ceph-pool-destroy", "{pool}", run_remove_pool } },
+        { "GET", "/nodes/{node}/ceph/pool/{pool}/removal", removal_params,
+          .permission = PERMIT_AND("/", PRIV_SYS_MODIFY, permit_pool_removal,
+                                   "removing storages needs /storage: Datastore.Allocate"),
+          .description = "The dry run of a pool's removal: its refusal, or the storages that would go with the pool.",
+          .job = { "check", "{pool}", run_remove_pool } },
         { "GET", "/nodes/{node}/ceph/clusters", .permission = AUDIT,
           .description = "The Ceph clusters that this node reaches, each with its best key.",
           .job = { "ceph-clusters", "", list_clusters } },

@@ -47,12 +47,19 @@ static bool has_own_cluster(const Paths *paths)
         return fs_glance_exists(shared) > 0 || fs_glance_exists(local) > 0;
 }
 
+static const char *get_setting(const StorageConfig *s, const char *key)
+{
+        if (!s)
+                return "";
+        return storage_config_get(s, key) ?: "";
+}
+
 /* Appends the access of a storage, or with NULL that of ceph.conf. Its last answer stays if its settings have. */
 static void add_access(const Core *c, const StorageConfig *s, CephAccesses *all)
 {
         CephAccess access = { .storage = xstrdup(s ? s->id : ""),
-                              .monhost = xstrdup((s ? storage_config_get(s, "monhost") : NULL) ?: ""),
-                              .username = xstrdup((s ? storage_config_get(s, "username") : NULL) ?: ""),
+                              .monhost = xstrdup(get_setting(s, "monhost")),
+                              .username = xstrdup(get_setting(s, "username")),
                               .is_enabled = !s || storage_config_is_enabled_on(s, c->node) };
 
         VEC_EACH (old, ceph_clusters_get(c)) {

@@ -115,7 +115,7 @@ static int permit_restore(const Request *r, struct storaged_error *err)
 
 static int run_restore(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        RestoreSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET };
+        RestoreSpec spec = { .user = r->user, .is_dry_run = str_eq(r->method, "GET"), .bwlimit = LIMIT_UNSET };
         GuestBackupName name = { 0 };
 
         PARAMS_DECODE(&r->params, r->route->params, RestoreSpec, &spec);
@@ -142,7 +142,6 @@ static const ParamSpec restore_params[] = {
         OPTION(RestoreSpec, is_disks_only, "disks-only", PARAM_BOOLEAN, "Only create the disks, and define no guest."),
         OPTION(RestoreSpec, disks, "include-disks", PARAM_STRING, "With disks-only: only these disks, such as vda.",
                .flags = PARAM_LIST),
-        OPTION(RestoreSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Change nothing, and answer with the warnings."),
         OPTION_INTEGER(RestoreSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
         { 0 },
 };
@@ -159,6 +158,10 @@ const Route guest_backup_routes[] = {
         { "GET", "/nodes/{node}/guests/backup-definition", definition_params, .permission = PERMIT_ROOT,
           .description = "The definition in the backup of a libvirt guest. It may have the passwords of consoles.",
           .job = { "extractconfig", "", read_definition } },
+        { "GET", "/nodes/{node}/guests/restore", restore_params,
+          .permission = PERMIT_IF(permit_restore, "root@pam; with disks-only, Datastore.Allocate on both storages"),
+          .description = "The dry run of a restore: its refusal, or its warnings.",
+          .job = { "check", "restore", run_restore } },
         { "POST", "/nodes/{node}/guests/restore", restore_params,
           .permission = PERMIT_IF(permit_restore, "root@pam; with disks-only, Datastore.Allocate on both storages"),
           .description = "Restores a libvirt guest from its backup, onto new volumes.",

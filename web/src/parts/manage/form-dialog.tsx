@@ -61,7 +61,8 @@ function blamePassword(error: unknown, fields: Field[]): never {
 
 /** A node of the previous release may lack the dry run. Its warnings then come with the result. */
 function unlessUnknown(error: unknown) {
-  if (!(error instanceof ApiError && 'dry-run' in error.fields)) throw error;
+  const isUnknown = error instanceof ApiError && (error.status === 501 || 'dry-run' in error.fields);
+  if (!isUnknown) throw error;
 }
 
 function throwReworded(error: unknown, reword: FormSpec['reword']): never {

@@ -55,12 +55,12 @@ export function restoreForm(backup: Backup, storages: string[], isRoot: boolean)
       ...(isRoot ? rootFields : []),
     ],
     warns: true,
-    run: (params, { node = '' }) =>
-      request('POST', path`/nodes/${node}/guests/restore`, {
-        ...params,
-        ...(!isRoot && { 'disks-only': '1' }),
-        volume: backup.volid,
-      }),
+    run({ 'dry-run': isDryRun, ...given }, { node = '' }) {
+      const params = { ...given, ...(!isRoot && { 'disks-only': '1' }), volume: backup.volid };
+      return isDryRun
+        ? request('GET', path`/nodes/${node}/guests/restore`, params)
+        : request('POST', path`/nodes/${node}/guests/restore`, params);
+    },
     tell: (result: Restored, { node = '' }) => <Result {...result} node={node} />,
   };
 }

@@ -142,12 +142,7 @@ export function RemovePool({
   const trial = useQuery<{ storages: string[] }, ApiError>({
     queryKey: ['pool removal', storage, name],
     queryFn: ({ signal }) =>
-      request(
-        'DELETE',
-        poolRoute(name),
-        { storage, remove_storages: mayRemoveStorages, 'dry-run': true, sync: true },
-        signal,
-      ),
+      request('GET', `${poolRoute(name)}/removal`, { storage, remove_storages: mayRemoveStorages }, signal),
     gcTime: 0,
     staleTime: Infinity,
   });
