@@ -100,7 +100,7 @@ test('one copy is warned about, and a pool at its quota is full', async ({ page 
 
   await control('fill', LONG);
   await see(rowWith(page, LONG), 'Full');
-  await see(rowWith(page, LONG), '20.5 MiB');
+  await see(rowWith(page, LONG), '20 MiB');
   await checkLooks(page, 'full-pool');
   await act(page, LONG, 'Edit', { 'Quota (GiB)': '' });
   await gone(rowWith(page, LONG).getByText('Full'));
@@ -118,6 +118,7 @@ test('a disk stays protected under a second storage on its pool', async ({ page 
   await see(rowWith(page, 'vm-100-disk-0'), 'scsi0');
   await button(page, 'Actions for vm-100-disk-0').click();
   expect(await page.getByRole('menuitem', { name: /^Remove/ }).isDisabled()).toBe(true);
+  await expect(control('pvesm', 'free', 'again:vm-100-disk-0')).rejects.toThrow('scsi0');
 
   await page.goto('/ceph/pools');
   await open(page, 'vm', 'Remove');

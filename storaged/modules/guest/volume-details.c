@@ -10,10 +10,12 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
+#include "core/storage/storage-aliases.h"
 #include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
@@ -176,6 +178,17 @@ static const char *find_id_on(const DiskRef *n, const char *storage)
         return volid_is_on(n->volid, storage) ? n->volid : NULL;
 }
 
+/* Returns the volume's id on `storage`, also if the guest knows it under one of the `aliases`. The caller frees it. */
+static char *find_id_by_alias(const DiskRef *n, const char *storage, const StrList *aliases)
+{
+        const char *volid = find_id_on(n, storage);
+
+        VEC_EACH (alias, aliases)
+                if (!volid)
+                        volid = find_id_on(n, *alias);
+        return volid ? xasprintf("%s%s", storage, strchr(volid, ':')) : NULL;
+}
+
 static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const DiskRef *n)
 {
         const char *state = g->is_running ? "running" : "stopped";
@@ -196,6 +209,7 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
 int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         const InventoryQuery query = { INVENTORY_ALL, .storage = storage, .trusts_configs = true };
+        AUTO(strlist_deinit) StrList aliases = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
         AUTO_JSON *rows = json_object_new_array();
 
@@ -203,9 +217,10 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
                 TRY(job_inventory(j, &query, &v, err));
         else
                 TRY(err->code);
+        alloc_check(storage_aliases_list(job_get_core(j), storage, &aliases) >= 0);
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g) {
-                        const char *volid = find_id_on(n, storage);
+                        AUTO(freep) char *volid = find_id_by_alias(n, storage, &aliases);
 
                         if (volid && add_use(job_get_core(j), rows, volid, g, n) < 0)
                                 return error_oom(err);
