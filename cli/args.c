@@ -14,6 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/str.h"
 #include "cli/help.h"
@@ -48,6 +49,7 @@ void args_deinit(Args *a)
                 free(a->list.items[i].value);
         }
         VEC_DEINIT(&a->list);
+        strlist_deinit(&a->words);
         free(a->root);
         free(a->format);
         *a = ARGS_INIT;
@@ -291,6 +293,8 @@ static int parse_positional(Args *a, Scan *s, struct storaged_error *err)
 
         if (!p)
                 return error_set(err, -EINVAL, "too many arguments: '%s'", s->words[s->at]);
+        if (p->type == PARAM_LIST)
+                strlist_append(&a->words, s->words[s->at]);
         return store(a, p->name, s->words[s->at], p, false, err);
 }
 

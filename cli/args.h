@@ -18,8 +18,9 @@ typedef struct Arg {
 
 typedef struct Args {
         VEC(Arg) list;
-        char *root;   /* --root, or NULL */
-        char *format; /* --output-format, or NULL */
+        StrList words; /* those of a list that is the last argument, which may contain commas */
+        char *root;    /* --root, or NULL */
+        char *format;  /* --output-format, or NULL */
 } Args;
 
 /* Errors of args_parse(), in the words of Proxmox VE. */

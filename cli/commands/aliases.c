@@ -37,6 +37,7 @@ static const Alias storage_aliases[] = {
 
         /* Released abbreviations, which would otherwise match newer commands. */
         { "u", "upload", VERB_EXACT },
+        { "guest b", "guest backup", VERB_EXACT },
         { "guest disk", "guest disk-xml", VERB_EXACT },
         { "guest s add", "guest snapshot add", VERB_EXACT },
         { "guest s list", "guest snapshot list", VERB_EXACT },

@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "cli/browse.h"
 #include "cli/output.h"
 #include "cli/run.h"
 #include "cli/show.h"
@@ -52,6 +53,11 @@ static void warn_of_failure(json_object *job)
         }
 }
 
+static const char *cell_time(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return format_time(row, "time", buf);
+}
+
 static void show_jobs(Cli *c, json_object *data)
 {
         static const Column columns[] = {
@@ -97,6 +103,56 @@ static void show_scheduled(Cli *c, json_object *data)
         output_array(columns, ELEMENTSOF(columns), data);
 }
 
+static void show_disk_layers(json_object *disk)
+{
+        const bool has_paths = json_get(json_get_row(json_get(disk, "layers"), 0), "path");
+        const Column columns[] = {
+                { "Written", .cell = cell_time, .fits_title = true },
+                { "Size", "size", .fits_title = true, .is_right = true, .is_bytes = true },
+                { "File", has_paths ? "path" : "file" },
+        };
+        const char *reason = json_get_string(disk, "reason-text");
+        AUTO(freep)
+        char *title = xasprintf("%s: %s%s%s%s%s\n", json_get_string(disk, "disk"), json_get_string(disk, "method"),
+                                reason ? ", because " : "", reason ?: "",
+                                json_get_bool(disk, "compressed", false) ? "; compressed" : "",
+                                json_get_bool(disk, "encrypted", false) ? "; encrypted" : "");
+
+        output_text(stdout, title);
+        output_array(columns, ELEMENTSOF(columns), json_get(disk, "layers"));
+}
+
+static void show_layers(Cli *c, json_object *data)
+{
+        const char *separator = "";
+
+        (void) c;
+        JSON_EACH (disk, json_get(data, "disks")) {
+                output_text(stdout, separator);
+                show_disk_layers(disk);
+                separator = "\n";
+        }
+        browse_warn_if_invalid(data);
+}
+
+static int run_layers(Cli *c)
+{
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        const int r = cli_call_verb(c, &a);
+
+        if (r != 0)
+                return r;
+        if (!args_get_bool(&c->args, "paths"))
+                return cli_show(c, a.data);
+        if (!json_get(a.data, "paths"))
+                return cli_error("only root@pam may see the paths of a backup");
+        JSON_EACH (path, json_get(a.data, "paths")) {
+                output_text(stdout, json_object_get_string(path));
+                output_text(stdout, "\n");
+        }
+        return CLI_OK;
+}
+
 static int run_backup(Cli *c)
 {
         int r = run_find_guest(c);
@@ -108,6 +164,29 @@ static const Param backup_params[] = { { .name = "guest", .text = "Name of a lib
                                        P_BWLIMIT,
                                        P_END };
 static const Param limit_params[] = { P_BWLIMIT, P_END };
+static const Param layers_params[] = {
+        { .name = "paths",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_LOCAL,
+          .text = "Print only the paths of all files that the backup needs, the manifest first." },
+        P_END,
+};
+static const Param browse_params[] = {
+        { .name = "command",
+          .type = PARAM_LIST,
+          .flags = PARAM_LOCAL,
+          .text = "A command of guestfish, such as `copy-out /etc/fstab /root`. Without one, you get its prompt." },
+        { .name = "include-disks",
+          .type = PARAM_LIST,
+          .flags = PARAM_LOCAL,
+          .text = "Open only these disks, such as vda." },
+        { .name = "mount",
+          .type = PARAM_LIST,
+          .flags = PARAM_LOCAL,
+          .text = "Mount DEVICE or DEVICE:DIRECTORY, such as /dev/sda1, instead of looking for an operating system. "
+                  "With `none`, the command list-filesystems shows the devices." },
+        P_END,
+};
 
 static const Verb backup_verbs[] = {
         { .name = "backup-job add",
@@ -161,8 +240,27 @@ static const Verb backup_verbs[] = {
           .method = "POST",
           .path = NODE "/qemu/{guest}/backup",
           .run = run_backup },
+        { .name = "guest browse",
+          .text = "Read files in a guest's backup. It runs guestfish, and only root may do that.",
+          .arguments = "volume [command]",
+          .omits = "check, node",
+          .params = browse_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = STORAGE "/content/{volume}/layers",
+          .run = run_browse },
+        { .name = "guest inspect",
+          .text = "Show the layers of a guest's backup. Each disk has its method, and the reason for it.",
+          .arguments = "volume",
+          .omits = "check",
+          .params = layers_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = STORAGE "/content/{volume}/layers",
+          .show = show_layers,
+          .run = run_layers },
         { .name = "guest restore",
-          .text = "Restore a libvirt guest from its backup. It gets new volumes, and nothing is overwritten.",
+          .text = "Restore a libvirt guest. It gets new volumes from its backup, and nothing is overwritten.",
           .arguments = "volume",
           .params = limit_params,
           .flags = VERB_EXACT,

@@ -11,6 +11,7 @@
 #include "core/core.h"
 #include "core/volume/guest-check.h"
 
+struct BackupMove;
 struct Evidence;
 struct ProofQuestion;
 struct Request;
@@ -200,6 +201,16 @@ typedef struct ModuleHooks {
          * go of the guest. `guest` is a name or a UUID.
          */
         void (*yield_backup)(Job *j, const char *guest, enum guest_change change);
+        /*
+         * Finds the files that a move of a libvirt guest's backup has to copy, and returns their lengths by their
+         * names. `from` and `to` are volume ids. Returns -EBADMSG if the backup is too damaged to move.
+         */
+        int (*measure_guest_backup)(Job *j, const char *from, const char *to, json_object **ret,
+                                    struct storaged_error *err);
+        /* Copies and verifies those files. After a failure, only a target that the move has adopted may remain. */
+        int (*copy_guest_backup)(Job *j, const struct BackupMove *move, struct storaged_error *err);
+        /* Frees such a backup after it has moved, with the layers that no other backup needs. */
+        int (*free_guest_backup)(Job *j, const char *volid, struct storaged_error *err);
         /* This node's libvirt definitions have changed. `undefined` has the UUIDs of the guests that it has lost. */
         int (*follow_definitions)(Job *j, const StrList *undefined, bool has_guests, struct storaged_error *err);
         /* Tells whether this node's libvirt guest is in a backup that would give way to its migration. */

@@ -17,7 +17,7 @@ GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debia
          "previous": "release-previous", "too-old": "release-0.5.0", "site": "lab-site",
          "clients": "clients", "release": "release-first", "valgrind": "build/tests/pidfd.so", "libfuzzer": "fuzzers"}
 PACKAGES = {"npm": ["web"], "web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"],
-            "backup": ["backup"]}  # groups of tools/packages
+            "backup": ["backup"], "guestfish": ["guestfish"]}  # groups of tools/packages
 VALGRIND = ["valgrind", "-q", "--leak-check=full", "--errors-for-leak-kinds=definite", "--error-exitcode=99", "--child-silent-after-fork=yes",
             "--fair-sched=yes"]  # else a spinning thread starves the others
 

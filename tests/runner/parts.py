@@ -15,7 +15,7 @@ GATE_BUDGET, CHECK_BUDGET = 1900, 18500  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "site"}
 MARKS = {"once", "quick", "wide"}  # they stand among the needs, but ask for nothing
 NEEDS = IMAGES | MARKS | {"release", "previous", "too-old", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
-                          "lintian", "backup", "alone", "idle"}
+                          "lintian", "backup", "guestfish", "alone", "idle"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/fault.h"
 #include "base/fs.h"
 #include "base/message.h"
 #include "base/try.h"
@@ -149,6 +150,15 @@ int backup_files_create(Call *c, const char *path, const char *data, size_t len)
                 return backup_files_fail_write(c, path, r);
         (void) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
         return 0;
+}
+
+int backup_files_give_name(Call *c, const char *partial, const char *path)
+{
+        int r = rename(partial, path) < 0 ? -errno : fs_fsync_dir_of(path);
+
+        if (r >= 0 || r == -EINVAL) /* some network file systems can't sync a directory */
+                r = fault_point("backup.renamed");
+        return r < 0 ? backup_files_fail_write(c, path, r) : 0;
 }
 
 int backup_files_remove(Call *c, const char *path)

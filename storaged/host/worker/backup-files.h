@@ -43,6 +43,8 @@ int backup_files_read_header(const char *path, int flags, ImageInfo *ret);
 int backup_files_fail_write(Call *c, const char *path, int code);
 /* Creates a file. Its pages are dropped from the cache, so that the next read shows what the storage has. */
 int backup_files_create(Call *c, const char *path, const char *data, size_t len);
+/* Renames a partial file, durably. */
+int backup_files_give_name(Call *c, const char *partial, const char *path);
 /* Succeeds also if the file does not exist. */
 int backup_files_remove(Call *c, const char *path);
 

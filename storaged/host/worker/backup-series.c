@@ -10,6 +10,7 @@
 #include "base/message.h"
 #include "base/sorted.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 #define SWEEP_ROUNDS_MAX 5
 
@@ -176,6 +177,40 @@ int backup_series_find_parent(Call *c, const BackupFiles *f, BackupParent *ret)
         VEC_EACH (member, &s.members)
                 if (ret->file && is_marked(&s, member))
                         TRY(note_damaged_chains(&s, member, ret));
+        return 0;
+}
+
+/* --- finding shared layers */
+
+static int add_layers(const Series *s, const Member *member, bool with_damaged, json_object *layers)
+{
+        AUTO(backup_files_deinit) BackupFiles f = { 0 };
+        AUTO(manifest_deinit) Manifest m = { 0 };
+
+        if (!TRY(read_member(s, member, &f, &m)))
+                return 0;
+        if (!with_damaged) {
+                const bool is_damaged = TRY(backup_files_read_mark(s->call, &f)) == MARK_DAMAGED;
+                const int r = is_damaged ? -EBADMSG : backup_files_check(s->call, &f, &m);
+
+                if (r < 0)
+                        return r == -EBADMSG ? 0 : r;
+        }
+        VEC_EACH (disk, &m.disks)
+                VEC_EACH (layer, &disk->layers)
+                        if (sorted_has(&s->files, layer->file))
+                                JSON_SET(layers, J_BOOLEAN(layer->file, true));
+        return 0;
+}
+
+int backup_series_list_layers(Call *c, const BackupFiles *f, bool with_damaged, json_object *layers)
+{
+        AUTO(series_deinit) Series s = { 0 };
+
+        TRY(series_read(c, f, &s));
+        VEC_EACH (member, &s.members)
+                if (!str_eq(member->manifest, strrchr(f->manifest, '/') + 1))
+                        TRY(add_layers(&s, member, with_damaged, layers));
         return 0;
 }
 

@@ -22,6 +22,8 @@ void backup_parent_deinit(BackupParent *parent);
 int backup_series_find_parent(Call *c, const BackupFiles *f, BackupParent *ret);
 /* Returns 1 if the storage lists this file of the guest now, 0 if not, or an error. */
 int backup_series_has_file(Call *c, const BackupFiles *f, const char *file);
+/* Adds a key to `layers` for each layer that another backup of the guest lists. Without `with_damaged`, a good one. */
+int backup_series_list_layers(Call *c, const BackupFiles *f, bool with_damaged, json_object *layers);
 
 /* Marks the backups that lack a file, and those that need `layer`, which may be NULL. */
 int backup_series_mark_damaged(Call *c, const BackupFiles *f, const char *layer);

@@ -9,9 +9,8 @@
 #include "base/alloc.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "wire/backup-reserve.h"
 
-#define RESERVE_SHARE 10 /* a backup leaves a tenth of its file system free, but at most this much: */
-#define RESERVE_MAX_BYTES (UINT64_C(2) << 30)
 #define RESERVE_CHECK_BYTES (4u << 20)
 
 /* --- the image */
@@ -96,7 +95,7 @@ static bool is_reached(Reserve *reserve)
 
         if (statvfs(reserve->path, &space) < 0) /* the write finds the fault, too */
                 return false;
-        const uint64_t bytes = MIN(RESERVE_MAX_BYTES, (uint64_t) space.f_blocks * space.f_frsize / RESERVE_SHARE);
+        const uint64_t bytes = backup_reserve_get_bytes((uint64_t) space.f_blocks * space.f_frsize);
         if ((uint64_t) space.f_bavail * space.f_frsize < bytes)
                 reserve->bytes = bytes;
         return reserve->bytes > 0;

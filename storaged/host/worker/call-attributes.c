@@ -233,6 +233,17 @@ static int copy_to_tree(Call *c, Attributes *a, const char *from, const char *to
         return flush_tree(c, to);
 }
 
+int call_copy_backup_attributes(Call *c, const char *from, const char *to)
+{
+        AUTO(freep) Attributes *a = xcalloc(1, sizeof(*a));
+        struct stat st;
+
+        if (stat(from, &st) < 0)
+                return error_set(c->err, -errno, MSG(CANNOT_READ_ATTRIBUTES, "can't read the attributes of %s: %m"),
+                                 from);
+        return copy_to_file(c, a, from, st, to, STORAGED_CONTENT_BACKUP);
+}
+
 int call_copy_attributes(Call *c)
 {
         AUTO(freep) Attributes *a = xcalloc(1, sizeof(*a));

@@ -70,7 +70,8 @@ static int write_claim(Call *c, const BackupFiles *f, const Manifest *parent)
 
 /*
  * Claims the backup's name. With "incremental", it also claims the layers of the backup to build on. If there is one,
- * the reply has its "file", its "manifest", and the slots whose chains are "damaged".
+ * the reply has its "file", its "manifest", and the slots whose chains are "damaged". A backup that arrives from
+ * another storage claims the layers of its own "manifest" instead.
  */
 int call_backup_begin(Call *c)
 {
@@ -80,6 +81,8 @@ int call_backup_begin(Call *c)
         TRY(backup_files_find(c, &f));
         if (json_get_bool(c->args, "incremental", false))
                 TRY(backup_series_find_parent(c, &f, &parent));
+        else if (json_get(c->args, "manifest"))
+                TRY(json_struct_read(manifest_fields, json_get(c->args, "manifest"), &parent.manifest, c->err));
         (void) fault_point("backup.parent-found");
         TRY(write_claim(c, &f, &parent.manifest));
         if (!parent.file || !TRY(backup_series_has_file(c, &f, parent.file)))
@@ -144,8 +147,11 @@ int call_backup_discard(Call *c)
         claim = xasprintf("%s" BACKUP_CLAIM, f.stem);
         draft = xasprintf("%s" BACKUP_PARTIAL, f.manifest);
         r = fs_read_file(claim, MANIFEST_SIZE_MAX, &owner, NULL);
-        if (r == -ENOENT || r == -ENOTDIR)
+        if (r == -ENOTDIR)
                 return 0;
+        if (r ==
+            -ENOENT) /* an earlier call, or a removal, may have been interrupted before it had removed the layers */
+                return call_backup_freed(c);
         if (r < 0)
                 return backup_files_fail_read(claim, r, c->err);
         if (!*owner) /* the storage was full, or the worker died before it could write the node's name */
@@ -164,15 +170,6 @@ int call_backup_discard(Call *c)
 
 /* --- publishing */
 
-static int give_name(Call *c, const char *partial, const char *path)
-{
-        int r = rename(partial, path) < 0 ? -errno : fs_fsync_dir_of(path);
-
-        if (r >= 0 || r == -EINVAL) /* some network file systems can't sync a directory */
-                r = fault_point("backup.renamed");
-        return r < 0 ? backup_files_fail_write(c, path, r) : 0;
-}
-
 /* Writes a file, reads it back, and gives it its name. *ret gets its digest. */
 static int publish_file(Call *c, const char *path, const char *data, size_t len, ManifestFile *ret)
 {
@@ -181,7 +178,7 @@ static int publish_file(Call *c, const char *path, const char *data, size_t len,
         digest_sha1_hex(data, len, ret->sha1);
         TRY(backup_files_create(c, partial, data, len));
         TRY(read_checked(c, partial, ret, &found, &len));
-        return give_name(c, partial, path);
+        return backup_files_give_name(c, partial, path);
 }
 
 static int read_attachment(Call *c, json_object **ret)
@@ -218,7 +215,7 @@ static int publish_disk(Call *c, const BackupFiles *f, const ManifestDisk *disk)
         AUTO(backup_chain_deinit) BackupChain chain = backup_chain_list(f, disk, false);
         AUTO(freep) char *partial = backup_files_name_disk(f, disk->slot, true);
 
-        TRY(give_name(c, partial, chain.items[chain.n - 1].path));
+        TRY(backup_files_give_name(c, partial, chain.items[chain.n - 1].path));
         return backup_chain_check(&chain, disk->size, c->err);
 }
 

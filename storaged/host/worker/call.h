@@ -145,6 +145,14 @@ int call_backup_list(Call *c);
 /* Ends the call "free" of a guest backup: removes the layers that no other backup needs. */
 int call_backup_freed(Call *c);
 
+/* call-backup-inventory.c */
+int call_backup_inventory(Call *c);
+int call_backup_shared(Call *c);
+
+/* call-backup-move.c */
+int call_backup_fetch(Call *c);
+int call_backup_place(Call *c);
+
 /* call-backup-write.c */
 int call_backup_write(Call *c);
 
@@ -154,6 +162,8 @@ int call_backup_send(Call *c);
 
 /* call-attributes.c */
 int call_copy_attributes(Call *c);
+/* Does the same for one file of a guest backup. Appends what the target can't keep to the reply's open array. */
+int call_copy_backup_attributes(Call *c, const char *from, const char *to);
 
 /* call-appliance.c */
 int call_appliance(Call *c);

@@ -56,6 +56,7 @@ static const JsonField offer_fields[] = {
         JSON_STRING(DrainOffer, method, "method"),
         JSON_UINT(DrainOffer, needed, "needed", JSON_LENIENT),
         JSON_UINT(DrainOffer, avail, "avail", JSON_LENIENT, JSON_IF(DrainOffer, has_avail)),
+        JSON_TREE(DrainOffer, layers, "layers"),
         JSON_STRUCT(DrainOffer, snapshots, "snapshots", snapshot_fields),
         JSON_STRING(DrainOffer, loses_failover, "loses_failover"),
         JSON_BOOL(DrainOffer, loses_backups, "loses_backups"),
@@ -106,6 +107,7 @@ void drain_plan_deinit(DrainPlan *plan)
         for (size_t i = 0; i < plan->moves.n; i++)
                 free(plan->moves.items[i].upid);
         json_object_put(plan->needed);
+        json_object_put(plan->layers);
         json_object_put(plan->template_targets);
         json_object_put(plan->reasons);
         json_struct_deinit(plan_fields, plan);

@@ -49,6 +49,7 @@ typedef struct DrainOffer {
         char *format, *method;
         uint64_t needed, avail;
         bool has_avail;
+        json_object *layers; /* as in a MovePlan */
         struct DrainSnapshots {
                 enum { SNAPSHOTS_NONE, SNAPSHOTS_MOVED, SNAPSHOTS_LOST } fate;
                 bool are_referenced; /* the guest's configuration refers to snapshots that can't move */
@@ -96,7 +97,9 @@ typedef struct DrainPlan {
          * These objects summarize the lists above while the plan is made, so that a new entry need not be compared with
          * all others. Each is NULL while it is empty.
          */
-        json_object *needed;           /* the bytes that the moves need, under "TARGET" and under "TARGET/NODE" */
+        json_object *needed; /* the bytes that the moves need, under "TARGET" and under "TARGET/NODE" */
+        json_object
+                *layers; /* the keys are "PLACE/FILE" for each layer of a backup that moves, with a PLACE of `needed` */
         json_object *template_targets; /* the target storage of each template that moves */
         json_object *reasons;          /* the keys are the reasons of the obstacles */
 } DrainPlan;
@@ -143,7 +146,7 @@ const DrainObstacle *drain_find_transient_obstacle(const DrainPlan *plan);
 bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old);
 /*
  * Returns true if the move may start now. A linked clone waits for its template, because it would otherwise become a
- * full copy. A guest has only one move at a time.
+ * full copy. A guest has only one move at a time, and so have its backups, which may share layers.
  */
 bool drain_may_start(const DrainPlan *plan, const DrainMove *move);
 /*

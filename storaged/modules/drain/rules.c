@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "wire/backup-name.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -31,10 +32,49 @@ void drain_sort(DrainVolumes *volumes)
 
 /* --- choosing the target storage for a volume */
 
+/* Returns the name of the space that the offer would use, which the caller frees. */
+static char *name_place(const DrainOffer *o)
+{
+        return o->is_shared ? xstrdup(o->target) : xasprintf("%s/%s", o->target, o->mover ?: "");
+}
+
+static char *name_layer(const DrainOffer *o, const char *file)
+{
+        AUTO(freep) char *place = name_place(o);
+
+        return xasprintf("%s/%s", place, file);
+}
+
+/* Takes the layers of a backup out of the offer's needed space if an earlier move of the plan brings them along. */
+static void discount_layers(const DrainPlan *plan, DrainOffer *o)
+{
+        if (!json_object_is_type(o->layers, json_type_object))
+                return;
+        json_object_object_foreach (o->layers, file, bytes) {
+                AUTO(freep) char *key = name_layer(o, file);
+
+                if (json_get(plan->layers, key))
+                        o->needed -= MIN(o->needed, json_object_get_uint64(bytes));
+        }
+}
+
+static void note_layers(DrainPlan *plan, const DrainOffer *o)
+{
+        if (!json_object_is_type(o->layers, json_type_object))
+                return;
+        if (!plan->layers)
+                plan->layers = json_empty_object();
+        json_object_object_foreach (o->layers, file, bytes) {
+                AUTO(freep) char *key = name_layer(o, file);
+
+                JSON_SET(plan->layers, J_VALUE(key, json_object_get(bytes)));
+        }
+}
+
 /* Returns the free space that the moves planned so far leave on the target storage of `o`. */
 static uint64_t get_space_left(const DrainPlan *plan, const DrainOffer *o)
 {
-        AUTO(freep) char *key = o->is_shared ? xstrdup(o->target) : xasprintf("%s/%s", o->target, o->mover ?: "");
+        AUTO(freep) char *key = name_place(o);
         const uint64_t avail = o->has_avail ? o->avail : INT64_MAX, needed = json_get_uint(plan->needed, key, 0);
 
         return avail - MIN(needed, avail);
@@ -62,6 +102,8 @@ static bool is_better(const DrainPlan *plan, const DrainVolume *v, const DrainOf
 {
         int order = best ? score_offer(plan, v, o) - score_offer(plan, v, best) : 1;
 
+        if (order == 0 && o->layers && o->needed != best->needed) /* a backup joins the layers that it builds on */
+                return o->needed < best->needed;
         return order != 0 ? order > 0 : get_space_left(plan, o) > get_space_left(plan, best);
 }
 
@@ -183,16 +225,19 @@ int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool 
 
         assert(volume->volid && offers->n > 0);
         VEC_EACH (o, offers) {
+                discount_layers(plan, o);
                 review_offer(plan, o);
                 if (o->is_possible && is_better(plan, volume, o, best))
                         best = o;
                 if (!o->is_possible && (!why || score_refusal(&o->refusal) > score_refusal(why)))
                         why = &o->refusal;
         }
-        if (best)
-                add_move(plan, volume, best);
-        else
+        if (!best) {
                 add_refused(plan, volume, offers, why, is_begun);
+                return 0;
+        }
+        note_layers(plan, best);
+        add_move(plan, volume, best);
         return 0;
 }
 
@@ -240,6 +285,15 @@ bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old)
         return true;
 }
 
+static bool are_of_one_guest(const DrainVolume *a, const DrainVolume *b)
+{
+        GuestBackupName x, y;
+
+        if (guest_backup_name_parse(a->volid ?: "", &x) && guest_backup_name_parse(b->volid ?: "", &y))
+                return str_eq(x.uuid, y.uuid);
+        return a->vmid > 0 && a->vmid == b->vmid;
+}
+
 bool drain_may_start(const DrainPlan *plan, const DrainMove *move)
 {
         if (move->state != DRAIN_MOVE_WAITING)
@@ -247,8 +301,7 @@ bool drain_may_start(const DrainPlan *plan, const DrainMove *move)
         VEC_EACH (other, &plan->moves) {
                 if (other->state != DRAIN_MOVE_DONE && is_clone_of(&move->volume, &other->volume))
                         return false;
-                if (other->state == DRAIN_MOVE_RUNNING && move->volume.vmid > 0 &&
-                    other->volume.vmid == move->volume.vmid)
+                if (other->state == DRAIN_MOVE_RUNNING && are_of_one_guest(&move->volume, &other->volume))
                         return false;
         }
         return true;

@@ -99,6 +99,8 @@ int job_backup_copy(Job *j, BackupCall *call, struct storaged_error *err)
         if (!s)
                 return err->code;
         request = describe_call(call);
+        request.progress = call->progress;
+        request.userdata = call->userdata;
         return job_worker(j, s->type, s, &request, &call->answer, err);
 }
 

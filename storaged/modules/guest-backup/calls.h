@@ -10,6 +10,9 @@ typedef struct BackupCall {
         json_object *args, *answer; /* both are owned by the struct, and may be NULL */
         Limit *limit;               /* paces a call that copies data; or NULL */
         json_object *attachment;    /* for job_backup_call(): too long for `args`, and so sent as a file; borrowed */
+        /* For job_backup_copy(): gets the progress instead of the task, with `userdata` as its JobCall's place. */
+        void (*progress)(void *call, uint64_t done, uint64_t total);
+        void *userdata;
 } BackupCall;
 
 void backup_call_deinit(BackupCall *call);

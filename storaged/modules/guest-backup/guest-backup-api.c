@@ -4,8 +4,10 @@
 #include "access/users.h"
 #include "api/params-decode.h"
 #include "api/routes/volume-api.h"
+#include "api/volume-permission.h"
 #include "base/alloc.h"
 #include "base/try.h"
+#include "modules/guest-backup/backup-inventory.h"
 #include "modules/guest-backup/backup.h"
 #include "modules/guest-backup/restore.h"
 #include "modules/guest-backup/verify.h"
@@ -75,6 +77,30 @@ static int run_verify(Job *j, Request *r, json_object **ret, struct storaged_err
 }
 
 static const ParamSpec verify_params[] = { BWLIMIT_PARAM, { 0 } };
+
+/* --- listing the layers */
+
+static int list_layers(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        AUTO(backup_inventory_deinit) BackupInventory backup = { 0 };
+        const char *volname = request_get_volname(r, err);
+
+        if (!volname)
+                return err->code;
+        AUTO(freep) char *volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
+        TRY(backup_check_volid(volid, err));
+        TRY(job_backup_inventory(j, volid, params_get_bool(&r->params, "check", false), &backup, err));
+        *ret = backup_inventory_to_json(&backup, volid, str_eq(r->user, ROOT_USER));
+        return 0;
+}
+
+static const ParamSpec layers_params[] = {
+        { .name = "check",
+          .type = PARAM_BOOLEAN,
+          .flags = PARAM_ROOT,
+          .description = "Fail unless each layer has the right length, and names no file but the layer below it." },
+        { 0 },
+};
 
 /* --- reading the definition */
 
@@ -155,6 +181,10 @@ const Route guest_backup_routes[] = {
           .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "Compares the backup of a libvirt guest with its checksums, and marks it if it is damaged.",
           .job = { "verifybackup", "", run_verify } },
+        { "GET", "/nodes/{node}/storage/{storage}/content/{volume}/layers", layers_params,
+          .permission = PERMIT_VOLUME(PRIV_SEE_STORAGE),
+          .description = "How the backup of a libvirt guest has saved each disk, and which files it needs.",
+          .job = { "backuplayers", "", list_layers } },
         { "GET", "/nodes/{node}/guests/backup-definition", definition_params, .permission = PERMIT_ROOT,
           .description = "The definition in the backup of a libvirt guest. It may have the passwords of consoles.",
           .job = { "extractconfig", "", read_definition } },

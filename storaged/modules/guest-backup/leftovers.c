@@ -11,6 +11,8 @@
 #include "wire/guest.h"
 #include "wire/json-literal.h"
 
+#define AWAIT_USEC (90 * USEC_PER_SEC) /* longer than the pause between two attempts to settle a record */
+
 void leftovers_deinit(Leftovers *l)
 {
         json_object_put(l->record);
@@ -42,6 +44,32 @@ int job_leftovers_of_restore(Job *j, const char *guest, const char *uuid, const 
         return write_record(j, &guest_restore_record_kind,
                             JSON_OBJECT(J_STRING("guest", guest), J_STRING("uuid", uuid), J_VALUE("volumes", volumes)),
                             ret, err);
+}
+
+static int has_record(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+
+        TRY(job_record_list(j, &guest_backup_record_kind, &records, err));
+        VEC_EACH (record, &records)
+                if (str_eq(json_get_string(record->data, "volume"), volid))
+                        return 1;
+        return 0;
+}
+
+int job_leftovers_await(Job *j, const char *volid, struct storaged_error *err)
+{
+        const uint64_t deadline = now_usec() + AWAIT_USEC;
+
+        while (TRY(has_record(j, volid, err))) {
+                if (now_usec() > deadline)
+                        return error_set(err, -EBUSY,
+                                         MSG(BACKUP_HAS_UNFINISHED_WORK,
+                                             "earlier work on '%s' is unfinished: see `pvesm work list`"),
+                                         volid);
+                TRY(job_sleep(j, 200 * USEC_PER_MSEC, err));
+        }
+        return 0;
 }
 
 int job_leftovers_keep(Job *j, Leftovers *l, struct storaged_error *err)

@@ -25,6 +25,8 @@ int job_leftovers_of_backup(Job *j, const char *guest, const char *volid, Leftov
  */
 int job_leftovers_of_restore(Job *j, const char *guest, const char *uuid, const StrList *volids, Leftovers *ret,
                              struct storaged_error *err);
+/* Waits until this node has no earlier record of the backup `volid`, whose settling would remove new files, too. */
+int job_leftovers_await(Job *j, const char *volid, struct storaged_error *err);
 /* Removes only the record. */
 int job_leftovers_keep(Job *j, Leftovers *l, struct storaged_error *err);
 /*

@@ -7,6 +7,7 @@
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/problems.h"
 #include "modules/guest-backup/record-kinds.h"
+#include "modules/guest-backup/relocate.h"
 #include "modules/guest-backup/scheduler.h"
 
 extern const Route guest_backup_routes[]; /* guest-backup-api.c */
@@ -46,6 +47,9 @@ const Module guest_backup_module = {
         .hooks = {
                 .yield_backup = job_yield_backup,
                 .has_yielding_backup = has_yielding_backup,
+                .measure_guest_backup = job_relocate_measure,
+                .copy_guest_backup = job_relocate_copy,
+                .free_guest_backup = job_relocate_free,
                 .stop_requested = backup_scheduler_stop,
         },
         .deinit = deinit_module,

@@ -42,7 +42,7 @@ void job_stored_backup_mark_incomplete(Job *j, const char *volid, const char *la
 }
 
 /* QEMU reports broken tables as an I/O error, so that counts as damage, too. */
-static bool is_damage(int r)
+bool backup_is_damage(int r)
 {
         return r == -EBADMSG || r == -EIO;
 }
@@ -60,7 +60,7 @@ int job_stored_backup_read(Job *j, const char *volid, StoredBackup *ret, struct 
         AUTO(backup_call_deinit) BackupCall call = { "backup_read", volid };
         const int r = job_backup_call(j, &call, err);
 
-        if (is_damage(r))
+        if (backup_is_damage(r))
                 return report_damage(j, volid, err);
         TRY(r);
         ret->files = json_object_get(json_get(call.answer, "files"));
@@ -88,7 +88,7 @@ static void trace_damage(Job *j, const char *volid, const ManifestDisk *disk, Li
 
         for (; index < disk->layers.n && r >= 0; index++)
                 r = check_disk(j, volid, disk, JSON_OBJECT(J_UINT("layer", index)), limit, &why);
-        if (!is_damage(r))
+        if (!backup_is_damage(r))
                 return;
         job_log(j, "all backups that need this layer are marked as invalid: %s", why.text);
         set_mark(j, volid, "damaged", true, disk->layers.items[index - 1].file);
@@ -99,13 +99,28 @@ int job_stored_backup_verify_disk(Job *j, const char *volid, const ManifestDisk 
 {
         int r = check_disk(j, volid, disk, json_empty_object(), limit, err);
 
-        if (is_damage(r)) {
+        if (backup_is_damage(r)) {
                 r = report_damage(j, volid, err);
                 trace_damage(j, volid, disk, limit);
         }
         TRY(r);
         job_log(j, "verified %s: checksum %s", disk->slot, disk->checksum);
         return 0;
+}
+
+int job_stored_backup_verify_layers(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
+                                    struct storaged_error *err)
+{
+        for (size_t i = 0; i < disk->layers.n; i++) {
+                const int r = check_disk(j, volid, disk, JSON_OBJECT(J_UINT("layer", i)), limit, err);
+
+                if (backup_is_damage(r)) {
+                        set_mark(j, volid, "damaged", true, disk->layers.items[i].file);
+                        return report_damage(j, volid, err);
+                }
+                TRY(r);
+        }
+        return disk->layers.n > 0 ? 0 : job_stored_backup_verify_disk(j, volid, disk, limit, err);
 }
 
 int job_stored_backup_read_back(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,

@@ -11,6 +11,8 @@ typedef struct StoredBackup {
 } StoredBackup;
 
 void stored_backup_deinit(StoredBackup *b);
+/* Returns whether this result of a check means that the backup is damaged. */
+bool backup_is_damage(int r);
 /* Fails unless the volume id has the form of a guest's backup. */
 int backup_check_volid(const char *volid, struct storaged_error *err);
 /* Reads the backup into a zeroed struct, and checks everything except the content of its disks. */
@@ -18,6 +20,9 @@ int job_stored_backup_read(Job *j, const char *volid, StoredBackup *ret, struct 
 /* Compares one disk with its checksum. If a layer is damaged, all backups that need it are marked. */
 int job_stored_backup_verify_disk(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
                                   struct storaged_error *err);
+/* Likewise, but compares each layer with its own checksum, and so also finds damage that a higher layer hides. */
+int job_stored_backup_verify_layers(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
+                                    struct storaged_error *err);
 /* Checks the file that an unpublished backup has written for the disk. */
 int job_stored_backup_read_back(Job *j, const char *volid, const ManifestDisk *disk, Limit *limit,
                                 struct storaged_error *err);

@@ -25,6 +25,17 @@ int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error 
         return move_call(j, op, volid, json_empty_object(), NULL, err);
 }
 
+static int run_nothing(Job *j, void *data, struct storaged_error *err)
+{
+        (void) j, (void) data, (void) err;
+        return 0;
+}
+
+int move_run_as_part(Job *j, job_part part, void *data, struct storaged_error *err)
+{
+        return job_both(j, part, run_nothing, data, err);
+}
+
 int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;

@@ -569,6 +569,14 @@ static int check_import(Job *j, Move *m, const MoveDisk *d, const Pass *import, 
         return verify_whole(j, m, d, import, err);
 }
 
+static int copy_notes(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        if (!d->source.stat.notes)
+                return 0;
+        return move_call(j, VOLUME_SET_ATTRIBUTES, d->to, JSON_OBJECT(J_STRING("notes", d->source.stat.notes)), NULL,
+                         err);
+}
+
 static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass import = { 0 };
@@ -580,14 +588,15 @@ static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                 r = check_import(j, m, d, &import, err);
         move_finish_pass(m);
         TRY(r);
-        if (!d->source.stat.notes)
-                return 0;
-        return move_call(j, VOLUME_SET_ATTRIBUTES, d->to, JSON_OBJECT(J_STRING("notes", d->source.stat.notes)), NULL,
-                         err);
+        return copy_notes(j, d, err);
 }
 
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
+        if (source_is_guest_backup(&d->source)) {
+                TRY(backup_move_copy(j, m, d, err));
+                return copy_notes(j, d, err);
+        }
         if (d->plan.stream)
                 TRY(copy_whole(j, m, d, err));
         else

@@ -59,6 +59,7 @@ const JsonField plan_fields[] = {
         JSON_UINT(MovePlan, size, "size", JSON_ALWAYS),
         JSON_UINT(MovePlan, needed, "needed", JSON_ALWAYS),
         JSON_UINT(MovePlan, avail, "avail", JSON_ALWAYS),
+        JSON_TREE(MovePlan, layers, "layers"),
         JSON_STRUCT(MovePlan, snapshots, "snapshots", snapshot_fields),
         JSON_BOOL(MovePlan, loses_backups, "loses_backups"),
         JSON_BOOL(MovePlan, ends_bitmaps, "ends_bitmaps"),

@@ -17,6 +17,7 @@
 #include "modules/move/file.h"
 #include "modules/move/old-volume.h"
 #include "modules/move/outcome.h"
+#include "wire/backup-name.h"
 #include "wire/json-literal.h"
 
 typedef struct StateFile {
@@ -233,6 +234,8 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
         /* Lift the old volume's protection against deletion, because the copy has inherited that protection. */
         if (stat.is_protected)
                 TRY(move_call(j, VOLUME_SET_ATTRIBUTES, volid, JSON_OBJECT(J_BOOLEAN("protected", false)), NULL, err));
+        if (guest_backup_name_parse(volid, NULL))
+                return backup_move_free(j, volid, err);
         return move_do(j, VOLUME_FREE, volid, err);
 }
 

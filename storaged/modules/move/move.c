@@ -303,12 +303,6 @@ static int run_move(Job *j, void *data, struct storaged_error *err)
         return error_set(err, reconciled, MSG(MOVE_NOT_FINISHED, "the move is not finished: %s"), why.text);
 }
 
-static int run_nothing(Job *j, void *data, struct storaged_error *err)
-{
-        (void) j, (void) data, (void) err;
-        return 0;
-}
-
 static bool switch_together(const MoveDisk *a, const MoveDisk *b)
 {
         const Guest *g = &a->source.use.guest, *h = &b->source.use.guest;
@@ -343,11 +337,7 @@ static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_e
                 TRY(check_not_moving(d, job_get_core(j)->node, err));
                 move_add_disk(m, d);
         }
-        /*
-         * Run the move as a separate part of the job, through job_both(). The move calls job_undo(), which would
-         * otherwise make the whole job unstoppable, including the following moves.
-         */
-        return job_both(j, run_move, run_nothing, &m, err);
+        return move_run_as_part(j, run_move, &m, err);
 }
 
 /* --- running all moves of a request, and deleting their sources */

@@ -20,6 +20,8 @@ int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, j
               struct storaged_error *err);
 /* Runs a volume operation that has neither arguments nor a result. */
 int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err);
+/* Runs a function that calls job_undo(), which would otherwise make the rest of the job unstoppable, too. */
+int move_run_as_part(Job *j, job_part part, void *data, struct storaged_error *err);
 /* Replaces *path with the volume's path, as `pvesm path` prints it. */
 int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err);
 /* Returns the storage for a volume id or storage id, or NULL if it is unusable. Valid until the job's next wait. */
@@ -115,6 +117,13 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 int copy_check_image(Job *j, Move *m, const MoveDisk *d, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
+
+/* --- guest-backup.c: moving the backup of a libvirt guest */
+bool source_is_guest_backup(const Source *s);
+/* Completes a plan that has no obstacle so far with the space that the backup needs, beside what the target has. */
+int backup_move_measure(Job *j, const Source *source, MovePlan *plan, struct storaged_error *err);
+int backup_move_copy(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
+int backup_move_free(Job *j, const char *volid, struct storaged_error *err);
 
 /* --- free-space.c: extending a thin target */
 /* Extends the device of a thin target to at least `bytes`, or else to its full size. */

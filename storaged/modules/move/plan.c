@@ -26,6 +26,7 @@
 #include "modules/move/parts.h"
 #include "modules/move/reach.h"
 #include "wire/backup-name.h"
+#include "wire/backup-reserve.h"
 #include "wire/image/image.h"
 #include "wire/json-literal.h"
 #include "wire/volname-types.h"
@@ -261,16 +262,27 @@ static bool prefers_qcow2(const Plan *p)
         return !p->use->disk.never_pauses || str_eq(p->to->id, p->from->id);
 }
 
+/* The backup of a libvirt guest moves as it is, even if it is damaged. */
+static bool choose_backup_format(Plan *p)
+{
+        if (!storage_has_files(p->to))
+                return refuse(p, OBSTACLE_FORMAT,
+                              MSG(CHOOSE_DIRECTORY_NFS_STORAGE, "choose a directory or NFS storage"),
+                              MSG(BACKUP_OF_SEVERAL_FILES, "it is a backup that consists of several files"));
+        if (p->spec->format)
+                return refuse(p, OBSTACLE_FORMAT, MSG(LEAVE_FORMAT_OUT, "leave the format out"),
+                              MSG(FORMAT_CANNOT_CONVERTED, "format '%s' can't be converted"), GUEST_BACKUP_FORMAT);
+        p->format = GUEST_BACKUP_FORMAT;
+        return true;
+}
+
 static bool choose_format(Plan *p)
 {
         const char *requested = p->spec->format;
         bool is_disk = source_is_image(p->source) && !str_eq(p->old_format, "subvol");
 
-        if (p->source->name.content == STORAGED_CONTENT_BACKUP && guest_backup_name_parse(p->source->volid, NULL))
-                return refuse(
-                        p, OBSTACLE_FORMAT,
-                        MSG(COPY_BACKUP_FILES_BY_HAND, "copy them with cp, the .json file last, and then free it"),
-                        MSG(BACKUP_OF_SEVERAL_FILES, "it is a backup that consists of several files"));
+        if (source_is_guest_backup(p->source))
+                return choose_backup_format(p);
         if (!p->old_format || str_eq(p->old_format, "invalid"))
                 return refuse(p, OBSTACLE_FORMAT, MSG(RUN_QEMU_IMG_CHECK, "run `qemu-img check` on it"),
                               MSG(HEADER_CANNOT_READ, "its header can't be read"));
@@ -688,6 +700,8 @@ static bool check_space(Plan *p)
         }
         if (p->thin_step > 0)
                 is_known = count_thin(p);
+        if (source_is_guest_backup(p->source)) /* check_guest_backup() finds out which files the target lacks */
+                is_known = false;
         if (is_known && p->needed > avail && p->target->is_active)
                 return refuse(p, OBSTACLE_SPACE,
                               MSG(FREE_SOME_SPACE_CHOOSE, "free some space, or choose another storage"),
@@ -877,7 +891,8 @@ static PlanTarget read_target(Core *c, const PlanFacts *f, json_object *status, 
         PlanTarget t = { .id = json_get_string(status, "storage"),
                          .type = json_get_string(status, "type"),
                          .is_active = json_get_bool(status, "active", false),
-                         .avail = json_get_uint(status, "avail", 0) };
+                         .avail = json_get_uint(status, "avail", 0),
+                         .total = json_get_uint(status, "total", 0) };
 
         if (!t.is_active && !str_eq(json_get_string(status, "state"), "unknown"))
                 t.inactive = json_get_string(status, "reason") ?: MSG(NOT_ANSWER, "it does not answer");
@@ -924,6 +939,35 @@ static void check_name(Job *j, const Source *source, MovePlan *p)
                 return;
         reason = xasprintf(MSG(VOLUME_EXISTS_ALREADY, "volume '%s' exists already"), volid);
         set_obstacle(p, OBSTACLE_EXISTS, MSG(DELETE_ONE_TWO, "delete one of the two"), reason);
+}
+
+/* Sets an obstacle if the files of a guest's backup can't be found, or don't fit beside the target's reserve. */
+static int check_guest_backup(Job *j, const Source *source, const PlanTarget *to, MovePlan *p,
+                              struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const uint64_t reserve = backup_reserve_get_bytes(to->total);
+        const int r = backup_move_measure(j, source, p, &why);
+
+        p->avail -= MIN(p->avail, reserve);
+        if (r == -EBADMSG) {
+                set_obstacle(p, OBSTACLE_FORMAT,
+                             MSG(VERIFY_OR_FREE_BACKUP, "free it; or, if only a file is damaged, mark it with "
+                                                        "`pvesm guest verify`, and repeat the move"),
+                             why.text);
+        } else if (r < 0) {
+                set_obstacle(p, OBSTACLE_UNUSABLE, "see `pvesm doctor`", why.text);
+        } else if (p->needed > p->avail && to->is_active) {
+                AUTO(freep)
+                char *reason = xasprintf(MSG(NEEDS_MIB_BESIDE_RESERVE,
+                                             "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64
+                                             " MiB free besides the %" PRIu64 " MiB that backups leave to guests"),
+                                         howmany(p->needed, 1 << 20), p->storage, p->avail >> 20, reserve >> 20);
+
+                set_obstacle(p, OBSTACLE_SPACE,
+                             MSG(FREE_SOME_SPACE_CHOOSE, "free some space, or choose another storage"), reason);
+        }
+        return job_check_stop(j, err);
 }
 
 /* Returns 1 if the guest, or another one that follows the volume, is under HA and needs the volume to start. */
@@ -992,6 +1036,8 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
                 check_login(j, &source->use, ret);
         if (ret->is_possible && !source_is_image(source))
                 check_name(j, source, ret);
+        if (ret->is_possible && source_is_guest_backup(source))
+                TRY(check_guest_backup(j, source, &f.to, ret, err));
         return check_reach(j, source, ret, err);
 }
 

@@ -65,6 +65,7 @@ typedef struct MovePlan {
         enum failover_fate loses_failover; /* what the move means for an HA guest */
         bool has_lasting_lock;             /* the failover ends because the target keeps a dead node's lock */
         uint64_t size, needed, avail;
+        json_object *layers; /* of a guest's backup: the bytes in `needed` that other backups may need, too, by file */
 
         /* The following members exist only in memory. */
         uint64_t thin_step; /* the bytes by which a thin target grows; 0 if the target is not a thin disk */
@@ -79,7 +80,7 @@ typedef struct PlanTarget {
         const char *forbidden; /* the privilege that the user lacks, or NULL */
         const char *inactive;  /* why the storage is not active; NULL if it is active or was never tried */
         bool is_active;
-        uint64_t avail;
+        uint64_t avail, total;
 } PlanTarget;
 
 /* All that a plan depends on. */

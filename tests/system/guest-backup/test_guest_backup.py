@@ -209,8 +209,9 @@ class Restores(BackupTest):
         backup = self.back_up(**{"exclude-disks": "vdc"})
         self.assertIn("is not the backup of a libvirt guest", self.refusal("guest", "restore", self.volid, "--storage", "one"))
         self.assertIn("can't take new disks", self.refusal("guest", "restore", backup, "--storage", "nas", "--name", "x"))
-        for words in ("move", backup, "one"), ("export", backup, "raw+size", self.tmp + "/stream"):
-            self.assertIn("several files", self.refusal(*words))
+        self.assertIn("several files", self.refusal("export", backup, "raw+size", self.tmp + "/stream"))
+        self.assertIn("can't be converted", self.refusal("move", backup, "one", "--format", "raw"))
+        self.assertIn("does not hold content 'backup'", self.refusal("move", backup, "isos"))
         self.assertIn("can't be copied", self.refusal("copy", backup, "one"))
         self.d.put(self.d.at("nas", "/content/" + backup), protected=1)
         self.assertIn("is protected", self.refusal("free", backup))

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.lib.base.harness import REPO, main, run, wait_until
+from tests.lib.guests.guestfish import EMULATED, needs_guestfish
 from tests.lib.guests.migrating import Migrating
 
 PATIENCE = 600  # the guest is emulated
@@ -102,7 +103,7 @@ class RealGuest(Migrating):
                    "the agent hangs", PATIENCE, 0.5)
         self.assertIn("its agent does not answer", self.pvesm("guest", "backup", "db", "--storage", "nas"))
 
-    def test_its_story(self):
+    def define_guest(self):
         self.node, self.log = self.n1, Path(self.tmp, "serial")
         self.log.touch()
         self.add_storages()
@@ -110,6 +111,9 @@ class RealGuest(Migrating):
         disk = self.node.d.path(self.node.d.volids("pool")[0])
         Path(self.tmp, "db.xml").write_text(DOMAIN.format(disk=disk, log=self.log, emulator=self.write_emulator()))
         self.virsh(self.node, "define", self.tmp + "/db.xml")
+
+    def test_its_story(self):
+        self.define_guest()
         self.boot()
         device = self.add_and_enlarge_a_disk()
         self.assertNotIn("warning", self.pvesm("guest", "snapshot", "add", "db", "s1"))
@@ -134,6 +138,32 @@ class RealGuest(Migrating):
         self.pvesm("guest", "restore", said.split("'")[-2], "--storage", "pool")
         self.assertTrue(before <= self.boot() <= after)
         self.assertEqual(self.inside(f"mount {device} /srv; cat /srv/file"), "kept")
+
+    @needs_guestfish
+    def test_the_last_of_ten_backups_after_pruning(self):
+        self.define_guest()
+        self.boot()
+        backups, methods = [], []
+        for night in range(10):
+            self.inside(f"echo night {night} > /root/diary")
+            before = self.commits()
+            said = self.pvesm("guest", "backup", "db", "--storage", "nas", "--chain", "30")
+            after = self.commits()
+            self.assertNotIn("power cut", said)
+            backups.append(said.split("'")[-2])
+            methods += re.findall(r"vda: (\w+), because", said)
+        self.assertEqual(methods, ["full"] + ["tracked"] * 6 + ["compared"] + ["tracked"] * 2)
+        self.pvesm("prune-backups", "nas", "--keep-last", "5")
+        self.assertEqual(sorted(self.node.d.volids("nas")), backups[5:])
+
+        self.pvesm("guest", "stop", "db")
+        self.node.d.pvesm("guest", "browse", backups[6], "copy-out", "/root/diary", self.tmp, env=EMULATED, timeout=PATIENCE)
+        self.assertEqual(Path(self.tmp, "diary").read_text(), "night 6\n")
+
+        self.virsh(self.node, "undefine", "db")
+        self.pvesm("guest", "restore", backups[-1], "--storage", "pool")
+        self.assertTrue(before <= self.boot() <= after)
+        self.assertEqual(self.inside("cat /root/diary"), "night 9")
 
 
 if __name__ == "__main__":
