@@ -28,6 +28,13 @@ class Backup(WithBackups, Scene, DaemonTest):
     def do_damage(self):
         self.file_of(self.backups()[0], "xml").write_text("<domain/>")
 
+    def do_layers(self) -> list[str]:
+        return [name for name in self.files() if name.startswith("layer-")]
+
+    def do_old_job(self) -> None:
+        """A job as 0.6.0 wrote it."""
+        Path(self.d.config).with_name("jobs.cfg").write_text("vzdump: old\n\tschedule yearly\n\tstorage nas\n\tall 1\n\tenabled 0\n")
+
     def do_virsh(self, *words):
         return self.virsh(*words)
 

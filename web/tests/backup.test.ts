@@ -3,10 +3,11 @@ import type { Page } from 'playwright-core';
 import { act, add, close, dialog, send, submit, takeResult } from './forms';
 import { checkThemes, control, expect, logIn, test } from './harness';
 import { choose, press } from './keyboard';
-import { button, region, see } from './locate';
+import { button, gone, region, see } from './locate';
 
-const openBackup = (page: Page, action: string) =>
-  choose(button(region(page, 'Backups'), /^Actions for web,/).first(), new RegExp(`^${action}`));
+const menuOf = (page: Page, row: number) => button(region(page, 'Backups'), /^Actions for web,/).nth(row);
+const openBackup = (page: Page, action: string, row = 0) =>
+  choose(menuOf(page, row), new RegExp(`^${action}`));
 
 test('a new job backs up the guest', async ({ page }) => {
   await page.goto('/backup');
@@ -23,6 +24,7 @@ test('a new job backs up the guest', async ({ page }) => {
   await act(page, 'night', 'Edit', { 'All guests': false, Guests: 'web', Retention: 'keep-last=3' });
   expect(await control('api', 'GET', '/cluster/backup/night')).toMatchObject({
     all: 0,
+    chain: 30,
     vmid: 'web',
     'prune-backups': 'keep-last=3',
   });
@@ -59,4 +61,47 @@ test('a damaged backup is found, removed and replaced', async ({ page }) => {
   await act(page, 'web', 'Back up now', { Storage: 'nas' });
   await see(region(page, 'Backups'), 'Complete');
   expect(await control('api', 'GET', '/nodes/localhost/storage/nas/content')).toHaveLength(1);
+  expect(await control('layers')).toEqual([]);
+});
+
+test('incremental backups are made, explained, moved and removed', async ({ page }) => {
+  await page.goto('/backup');
+  for (const count of [2, 3]) {
+    await act(page, 'web', 'Back up now', { Storage: 'nas', 'Backups in a chain': '30' });
+    await menuOf(page, count - 1).waitFor();
+  }
+  await see(region(page, 'Backups'), 'Added');
+  await openBackup(page, 'Details', 2);
+  const disk = dialog(page).getByRole('region', { name: 'vdb' });
+  await see(disk, 'Incremental; only the changes were read');
+  await see(disk, 'QEMU has recorded the changes');
+  expect(await disk.getByRole('listitem').count()).toBe(2);
+  await checkThemes(page, 'backup-details');
+  await close(page);
+  await openBackup(page, 'Get one file');
+  await see(dialog(page), /guest browse nas:backup\/backup-web-\S+ copy-out/);
+  await close(page);
+
+  await openBackup(page, 'Remove', 1);
+  await submit(page);
+  expect(await takeResult(page)).toMatch(/MiB of its data stay/);
+
+  await gone(menuOf(page, 2));
+  await openBackup(page, 'Move', 1);
+  await dialog(page).getByRole('radio', { name: /^one/ }).check();
+  await submit(page, { 'Remove the old volume afterwards': true });
+  await see(region(page, 'Backups'), /\bone\b/);
+  expect(await control('api', 'GET', '/nodes/localhost/storage/nas/content')).toHaveLength(1);
+});
+
+test('editing a job does not make it incremental', async ({ page }) => {
+  await control('old_job');
+  await page.goto('/backup');
+  await act(page, 'old', 'Edit', { Retention: 'keep-last=3' });
+  expect(await control('api', 'GET', '/cluster/backup/old')).toMatchObject({
+    chain: 1,
+    'prune-backups': 'keep-last=3',
+  });
+  await act(page, 'old', 'Edit', { 'Backups in a chain': '14' });
+  expect(await control('api', 'GET', '/cluster/backup/old')).toMatchObject({ chain: 14 });
 });

@@ -7,7 +7,11 @@ import { formAction, ItemList, m, removeAction } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import type { Guest } from '../guests/queries';
 import { BackupState } from './backup-state';
+import { t as chainText } from './chain-texts';
+import { detailsAction, getFileAction } from './details';
+import { moveAction } from './move';
 import { type Backup, backupLabel, useBackups, useStorageNames } from './queries';
+import { tellRemoval } from './removal';
 import { restoreForm } from './restore';
 import { t } from './texts';
 
@@ -28,6 +32,8 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
     const why = obstacle({ privilege: 'Datastore.Allocate', path: `/storage/${storage}` });
     return [
       formAction(why, restoreForm(backup, targets, isRoot), t('restore')),
+      getFileAction(backup),
+      detailsAction(backup),
       formAction(
         why,
         {
@@ -39,9 +45,11 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
         },
         t('verify'),
       ),
+      moveAction(why, backup),
       removeAction(why, backupLabel(backup), {
         intro: t('removeHelp'),
         run: () => request('DELETE', path`/nodes/${node}/storage/${storage}/content/${volid}`),
+        tell: tellRemoval,
       }),
     ];
   }
@@ -67,7 +75,11 @@ export function Backups({ guest, buttons }: { guest?: Guest; buttons?: Action[] 
               <Named name={storage} what={nodes.length === 1 ? nodes[0] : undefined} />
             ),
           },
-          { title: word('size'), wideOnly: true, cell: (backup) => size(backup.size ?? 0) },
+          {
+            title: isOfPve ? word('size') : chainText('added'),
+            wideOnly: true,
+            cell: (backup) => size(backup.size ?? 0),
+          },
         ]}
         actions={isOfPve ? undefined : actionsOf}
         buttons={buttons}

@@ -13,6 +13,7 @@ import {
 } from '../../parts/manage';
 import { Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
+import { chainFields } from './chain-fields';
 import { POLLED, useStorageNames } from './queries';
 import { t } from './texts';
 
@@ -52,6 +53,7 @@ export const backupForm = ({ guest, node, storage }: Omit<Row, 'uuid'>, storages
   intro: t('backUpHelp', { name: guest }),
   fields: [
     { name: 'storage', label: word('storage'), options: oneOf(storages), initial: storage, isRequired: true },
+    ...chainFields(1),
     {
       name: 'exclude-disks',
       label: t('excludedDisks'),

@@ -17,6 +17,7 @@ import {
   spaced,
 } from '../../parts/manage';
 import { Named, StateText } from '../../parts/state';
+import { chainFields } from './chain-fields';
 import { POLLED, useStorageNames } from './queries';
 import { t } from './texts';
 
@@ -36,6 +37,7 @@ const fieldsOf = (storages: string[]): Field[] => [
   },
   { name: 'exclude', label: t('except'), help: m('withCommas'), when: ({ all }) => all === '1' },
   { name: 'prune-backups', label: t('retention'), help: t('retentionHelp') },
+  ...chainFields(30),
   { name: 'enabled', label: m('enabled'), kind: 'flag', initial: '1' },
   {
     name: 'exclude-disks',
@@ -91,7 +93,7 @@ export function Jobs() {
       actions={(job) => [
         editAction(obstacle, job.id, {
           fields,
-          current: job,
+          current: { chain: 1, ...job }, // an invalid job does not tell its chain
           deletes: true,
           command: ['backup-job', 'set'],
           run: (params) => request('PUT', path`/cluster/backup/${job.id}`, params),

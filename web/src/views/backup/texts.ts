@@ -140,9 +140,9 @@ export const t = catalogue({
     'Щоб скористатися відновленим диском, виберіть «Під’єднати том» на сторінці машини.',
   ],
   removeHelp: [
-    'All files of this backup are deleted.',
-    'Alle Dateien dieser Sicherung werden gelöscht.',
-    '将删除此备份的所有文件。',
-    'Усі файли цієї копії буде видалено.',
+    'The backup is deleted. The data that other backups build on stays for them.',
+    'Die Sicherung wird gelöscht. Daten, auf denen andere Sicherungen aufbauen, bleiben für diese erhalten.',
+    '将删除此备份。其他备份所依赖的数据会为它们保留。',
+    'Копію буде видалено. Дані, на які спираються інші копії, залишаться для них.',
   ],
 });

@@ -5,6 +5,7 @@ import { word } from '../../i18n/words';
 import { Dialog } from '../../parts/dialog';
 import { guestLabel, shortName } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
+import { tellRemoval } from '../backup/removal';
 import { Holders } from './holders';
 import { command, isDiskContent, routeForChange, type Site } from './site';
 import { t } from './texts';
@@ -42,6 +43,7 @@ export function RemoveVolume({ site, volume, onClose }: DialogProps) {
       onClose={onClose}
       obstacle={site.obstacle('Datastore.Allocate') ?? whyKept(volume, uses)}
       run={() => removeVolume(site, volume)}
+      tell={tellRemoval}
       command={command(site, 'free', volume.volid)}
     >
       {!site.storage.isShared && <b>{t('onNode', { node: site.status.node })}</b>}

@@ -1,0 +1,65 @@
+import { catalogue } from '../../i18n';
+
+export const t = catalogue({
+  chain: ['Backups in a chain', 'Sicherungen je Kette', '每条链的备份数', 'Копій у ланцюжку'],
+  chainHelp: [
+    'After a full backup, the others store only what has changed. With 1, each backup is a full one.',
+    'Nach einer Vollsicherung speichern die übrigen nur Änderungen. Bei 1 ist jede eine Vollsicherung.',
+    '完整备份之后，其余备份只保存变化的数据。设为 1 时，每个备份都是完整备份。',
+    'Після повної копії решта зберігає лише зміни. Якщо 1, кожна копія повна.',
+  ],
+  compareEvery: [
+    'Read the whole disk every n-th time',
+    'Ganze Disk jedes n-te Mal lesen',
+    '每 n 次读取一次整个磁盘',
+    'Читати весь диск кожного n-го разу',
+  ],
+  compareEveryHelp: [
+    'The other backups read only the blocks that QEMU has recorded as changed.',
+    'Die übrigen Sicherungen lesen nur die Blöcke, die QEMU als geändert vermerkt hat.',
+    '其余备份只读取 QEMU 记录为已更改的块。',
+    'Решта копій читає лише блоки, які QEMU позначив як змінені.',
+  ],
+  compress: ['Compress', 'Komprimieren', '压缩', 'Стискати'],
+  added: ['Added', 'Hinzugefügt', '新增', 'Додано'],
+  details: ['Details', 'Details', '详细信息', 'Подробиці'],
+  method: ['Method', 'Verfahren', '方式', 'Спосіб'],
+  reason: ['Reason', 'Grund', '原因', 'Причина'],
+  plain: ['Full, in one file', 'Vollständig, in einer Datei', '完整，单个文件', 'Повна, в одному файлі'],
+  full: [
+    'Full, begins a chain',
+    'Vollständig, beginnt eine Kette',
+    '完整，开始一条新链',
+    'Повна, починає ланцюжок',
+  ],
+  compared: [
+    'Incremental; the whole disk was read',
+    'Inkrementell; die ganze Disk wurde gelesen',
+    '增量；已读取整个磁盘',
+    'Інкрементна; прочитано весь диск',
+  ],
+  tracked: [
+    'Incremental; only the changes were read',
+    'Inkrementell; nur die Änderungen wurden gelesen',
+    '增量；只读取了变化的数据',
+    'Інкрементна; прочитано лише зміни',
+  ],
+  storedAs: ['Stored', 'Gespeichert', '存储形式', 'Збережено'],
+  compressed: ['compressed', 'komprimiert', '已压缩', 'стиснено'],
+  encrypted: ['encrypted', 'verschlüsselt', '已加密', 'зашифровано'],
+  layers: ['Layers', 'Schichten', '层', 'Шари'],
+  missing: ['The file is missing', 'Die Datei fehlt', '文件缺失', 'Файлу немає'],
+  getFile: ['Get one file', 'Eine Datei holen', '取回单个文件', 'Дістати один файл'],
+  getFileHelp: [
+    'Run this command as root on node {node}. It copies /etc/fstab from the backup to /root, and needs the package guestfish.',
+    'Führen Sie diesen Befehl als root auf dem Knoten {node} aus. Er kopiert /etc/fstab aus der Sicherung nach /root und braucht das Paket guestfish.',
+    '请在节点 {node} 上以 root 身份运行此命令。它会将备份中的 /etc/fstab 复制到 /root，并且需要 guestfish 软件包。',
+    'Виконайте цю команду від root на вузлі {node}. Вона копіює /etc/fstab із резервної копії до /root і потребує пакунка guestfish.',
+  ],
+  kept: [
+    'The backup is removed. {size} of its data stay, because other backups need them.',
+    'Die Sicherung ist entfernt. {size} ihrer Daten bleiben, weil andere Sicherungen sie brauchen.',
+    '备份已删除。其中 {size} 的数据因其他备份需要而保留。',
+    'Копію вилучено. {size} її даних залишаються, бо вони потрібні іншим копіям.',
+  ],
+});
