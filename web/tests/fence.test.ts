@@ -2,7 +2,7 @@
 import { close, dialog, send } from './forms';
 import { checkLooks, control, expect, test } from './harness';
 import { press } from './keyboard';
-import { button, see } from './locate';
+import { button, problems, see } from './locate';
 
 test('a fence that a storage cannot make is one task, which names that storage', async ({ page }) => {
   await page.goto('/nodes/n3');
@@ -12,6 +12,12 @@ test('a fence that a storage cannot make is one task, which names that storage',
   await checkLooks(page, 'fence-refused');
   await close(page);
 
+  await page.goto('/storage');
+  await button(problems(page), 'Fence n3…').waitFor();
+  expect(await problems(page).innerText()).not.toMatch(/pvesm|`/);
+  await checkLooks(page, 'advice-button');
+
+  await page.goto('/nodes/n3');
   await control('add_hook');
   await see(page, 'sx refuses n3');
   const tasks = await control<{ type: string }[]>('api', 'GET', '/cluster/tasks');

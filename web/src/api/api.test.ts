@@ -4,7 +4,7 @@ import { path, urlOf } from './client';
 import { isStale } from './invalidation';
 import { hasPrivilege } from './permissions';
 import { queryClient, refresh } from './queries';
-import { finished } from './task';
+import { finished, warningsIn } from './task';
 
 test('names are encoded in paths and queries', () => {
   expect(urlOf(path`/content/${'s:iso/a?b'}`, { x: 'a&b', on: true, absent: undefined })).toBe(
@@ -52,4 +52,9 @@ test('a node that cannot be reached is not taken for a failed task', async () =>
     .mockResolvedValueOnce(Response.json({ data: { status: 'stopped', exitstatus: 'OK', result: 7 } }));
   onTestFinished(() => fetch.mockRestore());
   expect(await finished('UPID:n2:')).toBe(7);
+});
+
+test('the warnings of a task are the marked lines of its log, each once', () => {
+  const lines = ['warning: one', 'no warning: here', '    WARN: two', 'warning: one', 'TASK OK'];
+  expect(warningsIn(lines.map((t, n) => ({ n, t })))).toEqual(['one', 'two']);
 });

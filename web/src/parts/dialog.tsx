@@ -100,7 +100,7 @@ export function Dialog({
         >
           {children}
           <Warnings of={change.isError ? [...known, ...ofFailure] : known} />
-          {upid && <RunningTask upid={upid} />}
+          {upid && <RunningTask upid={upid} onLeave={dismiss} />}
           {typeToConfirm && (
             <TextField name="confirmation" label={prompt} value={typed} onChange={setTyped} />
           )}

@@ -56,7 +56,7 @@ const columns = (isUnderHa: (guest: Guest) => boolean): Column<Guest>[] => [
   },
 ];
 
-const resumeForm = ({ node }: Guest): FormSpec => ({
+export const resumeForm = ({ node }: Pick<Guest, 'node'>): FormSpec => ({
   title: t('resume'),
   intro: t('resumeHelp', { node }),
   async run() {

@@ -1,12 +1,13 @@
-import { request, useApi, useObstacle } from '../../api';
+import { useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { reasonText } from '../../i18n/reasons';
 import { QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
 import { type Issue, Issues } from '../../parts/issues';
-import { ActionButtons, choices, formAction, type FormSpec } from '../../parts/manage';
+import { ActionButtons, formAction } from '../../parts/manage';
 import { StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
+import { armForm, disarmForm, fencingForm } from './forms';
 import { lead } from './model';
 import { Nodes } from './nodes';
 import { haPage } from './page';
@@ -17,31 +18,6 @@ import { hazards, t } from './texts';
 
 /** With these, there is nothing to set up here. */
 const UNAVAILABLE = ['HA_NO_CLUSTER', 'HA_ON_PROXMOX'];
-
-const armForm = (): FormSpec => ({
-  title: t('arm'),
-  intro: t('armHelp'),
-  command: ['ha', 'crm-command', 'arm-ha'],
-  run: () => request('POST', '/cluster/ha/status/arm-ha'),
-});
-
-const disarmForm = (): FormSpec => ({
-  title: t('disarm'),
-  intro: t('disarmHelp'),
-  fields: [
-    { name: 'resource-mode', label: t('meanwhile'), options: choices(['freeze', 'ignore'], t), isKey: true },
-  ],
-  command: ['ha', 'crm-command', 'disarm-ha'],
-  run: (params) => request('POST', '/cluster/ha/status/disarm-ha', params),
-});
-
-const fencingForm = (mode: 'auto' | 'manual'): FormSpec => ({
-  title: t(mode),
-  intro: t(`${mode}Help`),
-  danger: true,
-  command: ['fencing', 'set', '--mode', mode],
-  run: () => request('PUT', '/cluster/fence', { mode }),
-});
 
 function Switches({ rows, mode }: { rows: Status[]; mode?: string }) {
   const obstacle = useObstacle();

@@ -21,15 +21,16 @@ const NodeState = ({ row: { state = '', fenced } }: { row: Status }) => (
   </StateText>
 );
 
+export const maintenanceForm = (node: string, isOn: boolean): FormSpec => ({
+  title: t(isOn ? 'endMaintenance' : 'beginMaintenance'),
+  intro: t(isOn ? 'guestsReturn' : 'guestsLeave', { node }),
+  command: ['ha', 'crm-command', 'node-maintenance', isOn ? 'disable' : 'enable', node],
+  warns: !isOn,
+  run: (params) => request('PUT', path`/cluster/ha/nodes/${node}`, { ...params, maintenance: !isOn }),
+});
+
 function Maintenance({ row: { node = '', maintenance } }: { row: Status }) {
-  const { obstacle, run } = formAction(useObstacle()(CONSOLE), {
-    title: t(maintenance ? 'endMaintenance' : 'beginMaintenance'),
-    intro: t(maintenance ? 'guestsReturn' : 'guestsLeave', { node }),
-    command: ['ha', 'crm-command', 'node-maintenance', maintenance ? 'disable' : 'enable', node],
-    warns: !maintenance,
-    run: (params) =>
-      request('PUT', path`/cluster/ha/nodes/${node}`, { ...params, maintenance: !maintenance }),
-  });
+  const { obstacle, run } = formAction(useObstacle()(CONSOLE), maintenanceForm(node, !!maintenance));
   return (
     <span title={obstacle}>
       <Switch

@@ -2,7 +2,7 @@
 import { path, request } from '../../api';
 import type { Schema } from '../../api/types';
 import type { Action } from '../../parts/actions';
-import { type Field, formAction, m, showResult } from '../../parts/manage';
+import { type Field, formAction, m, type FormSpec } from '../../parts/manage';
 import { StateText } from '../../parts/state';
 import { t } from './texts';
 
@@ -40,16 +40,19 @@ const fields = (secretHelp?: string): Field[] => [
   { name: 'ipport', label: m('port'), kind: 'number', isAdvanced: true },
 ];
 
+export const testForm = (node: string): FormSpec => ({
+  title: t('testAgent'),
+  intro: t('testHelp', { node }),
+  command: ['fence-device', 'test', node],
+  run: () => request('POST', path`/cluster/ha/fence-devices/${node}/test`),
+  tell: ({ power }: Schema<'PowerState'>) => (
+    <StateText state={power === 'on' ? 'ok' : 'warning'}>{t(power, { node })}</StateText>
+  ),
+});
+
 export function powerActions(node: string, device: Device | undefined, obstacle?: string): Action[] {
   const route = path`/cluster/ha/fence-devices/${node}`;
   const intro = t('agentIntro', { node });
-  async function test() {
-    const { power } = await request<Schema<'PowerState'>>('POST', `${route}/test`);
-    showResult(
-      t('testAgent'),
-      <StateText state={power === 'on' ? 'ok' : 'warning'}>{t(power, { node })}</StateText>,
-    );
-  }
   if (!device)
     return [
       formAction(obstacle, {
@@ -61,12 +64,7 @@ export function powerActions(node: string, device: Device | undefined, obstacle?
       }),
     ];
   return [
-    formAction(obstacle, {
-      title: t('testAgent'),
-      intro: t('testHelp', { node }),
-      command: ['fence-device', 'test', node],
-      run: test,
-    }),
+    formAction(obstacle, testForm(node)),
     formAction(obstacle, {
       title: t('editAgent'),
       intro,

@@ -4,7 +4,7 @@ import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton, ActionMenu } from '../../parts/actions';
 import { type Issue, Issues } from '../../parts/issues';
-import { FormDialog } from '../../parts/manage';
+import { FormDialog, type FormSpec } from '../../parts/manage';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { useFence } from '../cluster/use-fence';
@@ -12,6 +12,16 @@ import { haPage } from '../ha/page';
 import { useStatusOf } from '../ha/queries';
 import { Holdings } from './holdings';
 import { t } from './texts';
+
+export const fenceForm = (verb: 'fence' | 'unfence', node: string, isOnline: boolean): FormSpec => ({
+  title: `${t(`${verb}Node`, { node })}?`,
+  verb: t(`${verb}Node`, { node }),
+  intro: t(`${verb}Help`, { node }),
+  danger: verb === 'fence',
+  typeToConfirm: verb === 'fence' && isOnline ? node : undefined,
+  command: [verb, node],
+  run: () => request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`),
+});
 
 /** The dialog keeps its verb while the node's state changes. */
 export function FenceButtons({ node: { name: node, online, local } }: { node: ClusterNode }) {
@@ -41,18 +51,7 @@ export function FenceButtons({ node: { name: node, online, local } }: { node: Cl
           {t('fence')}…
         </ActionButton>
       )}
-      {verb && (
-        <FormDialog
-          intro={t(`${verb}Help`, { node })}
-          title={`${t(`${verb}Node`, { node })}?`}
-          verb={t(`${verb}Node`, { node })}
-          danger={verb === 'fence'}
-          typeToConfirm={verb === 'fence' && online ? node : undefined}
-          run={() => request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`)}
-          onClose={() => setVerb(undefined)}
-          command={[verb, node]}
-        />
-      )}
+      {verb && <FormDialog {...fenceForm(verb, node, online)} onClose={() => setVerb(undefined)} />}
     </>
   );
 }

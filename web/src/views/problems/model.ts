@@ -8,6 +8,7 @@ import { groupBy } from '../san/model';
 import type { Storage } from '../storages/model';
 import { guestLabel, storageAddress } from '../storages/names';
 import { t as storagesText } from '../storages/texts';
+import { remedyOf } from './advice';
 import { t } from './texts';
 
 export interface Trouble {
@@ -64,7 +65,8 @@ function actionOf(problem: Problem): Trouble['action'] {
   if (guest && !member) return { label: t('open', { name: guest }), to: path`/guests/${guest}` };
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };
   if (storage) return seeWhy(storageAddress(storage) + (code === 'STORAGE_FULL' ? '' : '/nodes'));
-  return seeWhy(node && /WORKERS|CERTIFICATE|MULTIPATHD/.test(code) ? path`/nodes/${node}` : '/cluster');
+  // The page of the cluster would only repeat the problem.
+  return node && /WORKERS|CERTIFICATE|MULTIPATHD/.test(code) ? seeWhy(path`/nodes/${node}`) : undefined;
 }
 
 function troubleOf([key, reports]: [string, Reports]): Trouble {
@@ -79,8 +81,8 @@ function troubleOf([key, reports]: [string, Reports]): Trouble {
     title: reasonText(worst.summary, worst.summary_msg),
     detail: isStoppedDrain(worst)
       ? t('stillClosed')
-      : action && !ADVICE_FOR_TERMINALS.test(action_msg?.code ?? '')
-        ? sentences(capitalized(reasonText(action, action_msg))).replaceAll('`', '')
+      : action && !ADVICE_FOR_TERMINALS.test(action_msg?.code ?? '') && !remedyOf(worst)
+        ? sentences(capitalized(reasonText(action, action_msg)))
         : undefined,
     since: worst.since,
     action: actionOf(worst),

@@ -9,7 +9,7 @@ import { Fact } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { Button } from '../../pf';
 import type { Trial } from '../add/trial';
-import { deactivateForm } from '../storage/deactivate';
+import { deactivateForm } from '../storage/activation';
 import { guestLabel } from '../storages/names';
 import type { Plan } from './model';
 import { stageTitle, t } from './texts';

@@ -9,7 +9,7 @@ import { UseAgain, useMoveMarks } from '../move/marks';
 import { Move } from '../move/move';
 import { t as moveText } from '../move/texts';
 import { EditNotes, protect } from './backups';
-import { deactivateForm } from './deactivate';
+import { deactivateForm } from './activation';
 import { useOnRemoval } from './removal';
 import { RemoveVolume } from './remove-volume';
 import { isDiskContent, type Site, supports } from './site';

@@ -5,12 +5,14 @@ import { TaskProgress } from './task-progress';
 import { t } from './texts';
 
 /** A task's progress where it was started, and the way to its log and Stop button. */
-export function RunningTask({ upid }: { upid: string }) {
+export function RunningTask({ upid, onLeave }: { upid: string; onLeave?: () => void }) {
   const { data } = useTask(upid);
   return (
     <div>
       {data && <TaskProgress task={data} />}
-      <Link href={taskPage(upid)}>{t('showTask')}</Link>
+      <Link href={taskPage(upid)} onClick={onLeave}>
+        {t('showTask')}
+      </Link>
     </div>
   );
 }

@@ -1,9 +1,11 @@
-import { request } from '../../api';
+import { request, useObstacle } from '../../api';
 import { word } from '../../i18n/words';
-import { choices, commentField, type Field, type FormSpec, m, named } from '../../parts/manage';
+import { ActionButtons, choices, commentField, type Field, formAction, type FormSpec, m, named } from '../../parts/manage';
+import { StateText } from '../../parts/state';
 import { type Guest, labelOf } from '../guests/queries';
-import { useGroups } from './queries';
-import { requests, t } from './texts';
+import { fencingForm } from './forms';
+import { useGroups, useOutlook } from './queries';
+import { hazards, requests, t } from './texts';
 
 export function useResourceFields(): Field[] {
   const groups = named(useGroups().data?.map(({ group }) => group));
@@ -29,12 +31,29 @@ export function useResourceFields(): Field[] {
 
 export const volumesField = (): Field => ({ name: 'volumes', label: t('volumes'), help: m('withCommas') });
 
+/** HA refuses a resource while fencing is manual, so the form offers to change that first. */
+function Intro() {
+  const needsFencing = useOutlook().data?.problems.some(({ code }) => code === 'HA_FENCING_MANUAL');
+  const turnOn = formAction(useObstacle()({ privilege: 'Sys.Modify' }), fencingForm('auto'));
+  return (
+    <>
+      <p>{t('addHelp')}</p>
+      {needsFencing && (
+        <div className="ways">
+          <StateText state="warning">{hazards('HA_FENCING_MANUAL')}</StateText>
+          <ActionButtons of={[turnOn]} isMinor />
+        </div>
+      )}
+    </>
+  );
+}
+
 /** Returns the form that puts one of these guests, or a unit, under HA. */
 export function useAddResource() {
   const fields = useResourceFields();
   return (guests: Guest[]): FormSpec => ({
     title: t('add'),
-    intro: t('addHelp'),
+    intro: <Intro />,
     fields: [
       {
         name: 'guest',
