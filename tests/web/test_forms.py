@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The defaults and words of forms, on one node. Its SAN is recorded, and the device of one LUN is an empty loop device."""
+import json
 import os
+from pathlib import Path
 
 from tests.lib.api.monitoring import RecordedSan
 from tests.lib.base.harness import DaemonTest, main, tmpfs
@@ -18,6 +20,16 @@ class Forms(Scene, DaemonTest):
 
     def do_empty_lun(self) -> str:
         return FIRST
+
+    def do_record_weak_array(self) -> None:
+        """Stores the result of a test, which needs a real array."""
+        lun = self.d.get(f"/nodes/localhost/luns/{FIRST}")
+        array = {"vendor": lun["vendor"], "model": lun["product"], "transport": lun["transport"],
+                 "ports": sorted({path["target"] for path in lun["paths"]})}
+        check = {"id": "power-loss", "title": "the fence can survive a power loss", "result": "lacking", "detail": "it lacks APTPL"}
+        record = Path(self.root, f"etc/pve/priv/storaged/array-results/{FIRST}.json")
+        record.parent.mkdir(parents=True)
+        record.write_text(json.dumps({"wwid": FIRST, "time": 1, "verdict": "weak", "array": array, "nodes": ["n1"], "checks": [check]}), "ascii")
 
     def test_forms(self) -> None:
         lvm = Lockd(self.tmp)

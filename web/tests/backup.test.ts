@@ -28,8 +28,10 @@ test('a new job backs up the guest', async ({ page }) => {
     vmid: 'web',
     'prune-backups': 'keep-last=3',
   });
+  await see(region(page, 'Jobs'), 'keep-last=3');
   await act(page, 'night', 'Remove');
   await see(region(page, 'Guests'), 'In no job');
+  await region(page, 'Guests').locator('time').waitFor();
 });
 
 test('an administrator restores the disks, and root the guest', async ({ page, visitor }) => {

@@ -3,7 +3,7 @@ import { setting } from './control';
 import { close, dialog, fill, open, send, submit } from './forms';
 import { checkLooks, control, expect, logIn, test } from './harness';
 import { press, type } from './keyboard';
-import { button, field, gone, rowWith, see } from './locate';
+import { button, field, gone, problems, rowWith, see } from './locate';
 
 test('the wizard refuses a name in its own step, and keeps its answers over a reload', async ({ page }) => {
   await page.goto(`/storage/add/lun?wwid=${await control<string>('empty_lun')}`);
@@ -24,6 +24,23 @@ test('the wizard refuses a name in its own step, and keeps its answers over a re
   expect(await field(page, 'ID').inputValue()).toBe('mine');
   await press(button(page, 'Back'));
   expect(await field(page, 'Name').inputValue()).toBe('fresh');
+});
+
+test('the warning about a weak array is in plain words, and can be acknowledged', async ({ page }) => {
+  const warning = problems(page)
+    .getByRole('listitem')
+    .filter({ hasText: 'An array fences, with weaknesses' });
+  await control('record_weak_array');
+  await page.goto('/storage');
+  await button(warning, 'Acknowledge…').waitFor();
+  expect(await warning.innerText()).not.toMatch(/\d|APTPL|pvesm/);
+  await checkLooks(page, 'weak-array');
+  await press(button(warning, 'Acknowledge…'));
+  await submit(page);
+  await gone(warning);
+  expect(await control('api', 'GET', '/cluster/lun-tests')).toMatchObject([
+    { verdict: 'weak', acknowledged: 1 },
+  ]);
 });
 
 test('a subvol needs no size, and a disk is converted on its own storage', async ({ page }) => {

@@ -12,7 +12,9 @@ test('the page says where the guest would restart, or why it would not', async (
   await open(page, 'web', 'Put under HA');
   await press(button(dialog(page), 'Turn on automatic fencing'));
   await submit(page);
-  await expect.poll(() => control('api', 'GET', '/cluster/ha/plan'), { timeout: 60_000 }).toMatchObject({ problems: [] });
+  await expect
+    .poll(() => control('api', 'GET', '/cluster/ha/plan'), { timeout: 60_000 })
+    .toMatchObject({ problems: [] });
   await act(page, 'web', 'Put under HA');
   await see(failover, /If n1 fails, the guest restarts on n[23] in about \d+ s/);
   await checkThemes(page, 'guest-fails-over');

@@ -143,6 +143,15 @@ static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_err
         return job_record_remove(j, &lun_test_result_record_kind, wwid, NULL, err);
 }
 
+static int run_acknowledge(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        char wwid[WWID_SIZE];
+
+        (void) ret;
+        TRY(luns_resolve(r->core, request_get(r, "wwid"), wwid, err));
+        return job_verdicts_acknowledge(j, wwid, err);
+}
+
 /* --- the facts of any LUN */
 
 static bool is_on_array(json_object *lun)
@@ -222,6 +231,9 @@ const Route lun_test_routes[] = {
         { "POST", "/cluster/lun-tests/{wwid}/abort", .permission = MODIFY,
           .description = "Ends a test without a result, and cleans the LUN; returns a UPID.",
           .job = { "luntestabort", "{wwid}", run_abort } },
+        { "POST", "/cluster/lun-tests/{wwid}/acknowledge", .permission = MODIFY,
+          .description = "Ends the warning about the weaknesses that a LUN's test has found.",
+          .job = { "acknowledge", "{wwid}", run_acknowledge } },
         { "DELETE", "/cluster/lun-tests/{wwid}", .permission = MODIFY,
           .description = "Removes the result of a LUN's test, so that it no longer applies to the array.",
           .job = { "remove", "{wwid}", run_remove } },

@@ -28,6 +28,7 @@ const JsonField result_fields[] = {
         JSON_STRING(TestResult, release, "release"),
         JSON_STRING(TestResult, kernel, "kernel"),
         JSON_ENUM(TestResult, verdict, "verdict", verdict_names, JSON_REQUIRED),
+        JSON_BOOL(TestResult, is_acknowledged, "acknowledged"),
         JSON_STRUCT(TestResult, array, "array", array_fields, JSON_REQUIRED),
         JSON_STRINGS(TestResult, nodes, "nodes", JSON_REQUIRED),
         JSON_STRUCTS(TestResult, checks, "checks", check_fields, JSON_REQUIRED),

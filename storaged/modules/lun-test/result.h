@@ -23,6 +23,7 @@ typedef struct TestResult {
         uint64_t time; /* seconds since 1970 */
         char *release, *kernel;
         enum verdict verdict;
+        bool is_acknowledged; /* the administrator knows of the weaknesses */
         ArrayFacts array;
         StrList nodes;
         Checks checks;

@@ -8,8 +8,10 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/nodes/node-call.h"
+#include "modules/lun-test/journal.h"
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/record-kinds.h"
+#include "wire/json-literal.h"
 
 /* --- the records */
 
@@ -74,6 +76,33 @@ int job_verdicts_store(Job *j, TestResult *result, const ClusterLock *lock, json
         }
         *ret_remaining = results_list_remaining(&results, result);
         return 0;
+}
+
+static bool acknowledge_if_weak(json_object *stored)
+{
+        const bool is_weak = str_eq(json_get_string(stored, "verdict"), verdict_names[VERDICT_WEAK]);
+
+        if (is_weak)
+                JSON_SET(stored, J_BOOL01("acknowledged", true));
+        return is_weak;
+}
+
+int job_verdicts_acknowledge(Job *j, const char *wwid, struct storaged_error *err)
+{
+        AUTO(lun_test_deinit) LunTest locked = { 0 };
+        AUTO_JSON *record = NULL;
+
+        TRY(job_lun_test_lock(j, wwid, &locked, err));
+        TRY(job_record_read(j, &lun_test_result_record_kind, wwid, &record, err));
+        bool has_weak = acknowledge_if_weak(record);
+        JSON_EACH (earlier, json_get(record, "earlier"))
+                has_weak |= acknowledge_if_weak(earlier);
+        if (!has_weak)
+                return error_set(err, -ENOENT,
+                                 MSG(NO_WEAKNESS_TO_ACKNOWLEDGE,
+                                     "no test of LUN %s has the verdict 'weak': see `pvesm lun-test list`"),
+                                 wwid);
+        return job_record_write(j, &lun_test_result_record_kind, wwid, record, locked.lock, err);
 }
 
 bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view)
@@ -186,7 +215,7 @@ static void report_verdict(Doctor *d, const char *name, const TestResult *result
                 doctor_row(d, "ok", "ARRAY_TESTED", result->wwid, NULL,
                            MSG(ARRAY_PASSED_TEST, "array '%s' has passed its test"), name);
         else if (result->verdict == VERDICT_WEAK)
-                doctor_row(d, "warning", "ARRAY_FENCE_WEAK", result->wwid,
+                doctor_row(d, result->is_acknowledged ? "info" : "warning", "ARRAY_FENCE_WEAK", result->wwid,
                            MSG(DO_ADD_FENCE_DEVICES, "give each node a fence device: `pvesm fence-device add`"),
                            MSG(ARRAY_FENCES_WEAKLY, "array '%s' stops a fenced node's writes, but: %s"), name,
                            reasons.data);

@@ -14,6 +14,8 @@ int job_verdicts_check_readable(Job *j, const char *wwid, struct storaged_error 
  */
 int job_verdicts_store(Job *j, TestResult *result, const ClusterLock *lock, json_object **ret_remaining,
                        struct storaged_error *err);
+/* Ends the warning about the weaknesses that this LUN's tests have found. A later test raises it again. */
+int job_verdicts_acknowledge(Job *j, const char *wwid, struct storaged_error *err);
 /* Whether the LUN's array now has another firmware than the tested one. `view` is the LUN as `node` sees it. */
 bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view);
 

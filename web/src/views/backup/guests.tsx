@@ -14,7 +14,7 @@ import {
 import { Named, StateText } from '../../parts/state';
 import { Ago } from '../../parts/time';
 import { chainFields } from './chain-fields';
-import { POLLED, useStorageNames } from './queries';
+import { POLLED, useBackups, useStorageNames } from './queries';
 import { t } from './texts';
 
 type ScheduledBackup = Schema<'BackupDuty'>;
@@ -32,7 +32,13 @@ const STATES = {
 function useRows() {
   const scheduled = useApi<ScheduledBackup[]>('/cluster/backup-info/guests', {}, POLLED);
   const others = useApi<Schema<'GuestWithoutJob'>[]>('/cluster/backup-info/not-backed-up', {}, POLLED);
-  const withoutJob = others.data?.map(({ name, uuid, node }): Row => ({ guest: name, uuid, node }));
+  const { backups } = useBackups();
+  const withoutJob = others.data?.map(({ name, uuid, node }): Row => ({
+    guest: name,
+    uuid,
+    node,
+    newest: backups?.find(({ volid, format }) => volid.includes(uuid) && format === 'libvirt')?.ctime,
+  }));
   return {
     data: withoutJob && scheduled.data && [...scheduled.data, ...withoutJob],
     error: scheduled.error ?? others.error,

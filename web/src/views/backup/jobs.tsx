@@ -81,6 +81,11 @@ export function Jobs() {
         { title: t('nextRun'), wideOnly: true, cell: (job) => job['next-run'] && dateTime(job['next-run']) },
         { title: word('storage'), cell: ({ storage }) => storage },
         { title: m('guests'), wideOnly: true, cell: guestsOf },
+        {
+          title: t('retention'),
+          wideOnly: true,
+          cell: (job) => spaced(job['prune-backups']) || t('ruleOfStorage'),
+        },
       ]}
       buttons={[
         formAction(obstacle ?? (storages.length > 0 ? undefined : t('noStorage')), {

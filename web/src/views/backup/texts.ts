@@ -34,6 +34,7 @@ export const t = catalogue({
     '例如 keep-daily=7,keep-weekly=4。留空则使用存储的规则。',
     'Наприклад, keep-daily=7,keep-weekly=4. Якщо порожньо, діє правило сховища.',
   ],
+  ruleOfStorage: ['As its storage', 'Wie sein Speicher', '同其存储', 'Як у сховища'],
   excludedDisks: ['Disks to leave out', 'Ausgelassene Disks', '要排除的磁盘', 'Пропустити диски'],
   example: ['Such as {text}.', 'Etwa {text}.', '例如 {text}。', 'Наприклад, {text}.'],
   overdueAfter: [

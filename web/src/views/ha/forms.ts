@@ -27,4 +27,3 @@ export const fencingForm = (mode: 'auto' | 'manual'): FormSpec => ({
   command: ['fencing', 'set', '--mode', mode],
   run: () => request('PUT', '/cluster/fence', { mode }),
 });
-

@@ -1,6 +1,15 @@
 import { request, useObstacle } from '../../api';
 import { word } from '../../i18n/words';
-import { ActionButtons, choices, commentField, type Field, formAction, type FormSpec, m, named } from '../../parts/manage';
+import {
+  ActionButtons,
+  choices,
+  commentField,
+  type Field,
+  formAction,
+  type FormSpec,
+  m,
+  named,
+} from '../../parts/manage';
 import { StateText } from '../../parts/state';
 import { type Guest, labelOf } from '../guests/queries';
 import { fencingForm } from './forms';

@@ -13,10 +13,11 @@ const BY_ADVICE = {
   DO_UNFENCE_AGAIN: 'unfence',
 } as const;
 
-export type RemedyName = (typeof BY_ADVICE)[keyof typeof BY_ADVICE];
+export type RemedyName = (typeof BY_ADVICE)[keyof typeof BY_ADVICE] | 'acknowledgeArray';
 
 export function remedyOf({ code, action_msg }: Problem): RemedyName | undefined {
   const advice = action_msg?.code ?? '';
+  if (code === 'ARRAY_FENCE_WEAK') return 'acknowledgeArray';
   // The same advice is given before the node has rebooted, when it can't be followed yet.
   if (advice === 'DO_UNFENCE') return code === 'NODE_STILL_FENCED' ? 'unfence' : undefined;
   return (BY_ADVICE as Partial<Record<string, RemedyName>>)[advice];

@@ -280,6 +280,12 @@ export const troublesOfDoctor = (findings: Problem[], known: Trouble[]): Trouble
     return {
       ...trouble,
       title: trouble.title.includes(subject) ? capitalized(trouble.title) : `${subject}: ${trouble.title}`,
+      ...(finding.code === 'ARRAY_FENCE_WEAK' && {
+        title: t('weakArray'),
+        detail: t('weakArrayHelp'),
+        since: undefined,
+        action: seeWhy(path`/san/${subject}`),
+      }),
       ...(isUnchecked(finding) && {
         title: t('unchecked', {
           name: nodes && nodes !== subject ? storagesText('onNodes', { id: subject, nodes }) : subject,

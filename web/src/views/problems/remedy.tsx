@@ -1,5 +1,5 @@
 // The button that follows a problem's advice. It opens the dialog that the object's own page has for that.
-import { type Cluster, type Need, useCluster, useObstacle } from '../../api';
+import { type Cluster, type Need, path, request, useCluster, useObstacle } from '../../api';
 import type { Problem } from '../../api/types';
 import { ActionButton } from '../../parts/actions';
 import { openDialog } from '../../parts/dialog-host';
@@ -18,6 +18,7 @@ import { activateForm } from '../storage/activation';
 import { t as dialogText } from '../storages/dialog-texts';
 import { Management } from '../storages/management';
 import type { RemedyName } from './advice';
+import { t } from './texts';
 
 /** The objects that the advice names. */
 type Objects = Record<'node' | 'storage' | 'volume' | 'wwid', string>;
@@ -34,17 +35,36 @@ const byForm = (need: Need, form: FormSpec): Remedy => ({
 });
 
 const REMEDIES: Record<RemedyName, (objects: Objects, cluster: Cluster) => Remedy> = {
+  acknowledgeArray: ({ wwid }) =>
+    byForm(MODIFY, {
+      title: t('acknowledge'),
+      intro: t('weakArrayAccepted'),
+      command: ['lun-test', 'acknowledge', wwid],
+      run: () => request('POST', path`/cluster/lun-tests/${wwid}/acknowledge`),
+    }),
   activate: ({ volume, node }) =>
     byForm(
       { privilege: 'Datastore.Allocate', path: `/storage/${storageOf(volume)}`, node },
       activateForm(volume, node),
     ),
   allowLun: ({ wwid }) =>
-    byForm(MODIFY, { title: sanText('allow'), intro: wwid, command: ['lun', 'allow', wwid], run: () => allow(wwid) }),
+    byForm(MODIFY, {
+      title: sanText('allow'),
+      intro: wwid,
+      command: ['lun', 'allow', wwid],
+      run: () => allow(wwid),
+    }),
   armHa: () => byForm(CONSOLE, armForm()),
   endMaintenance: ({ node }) => byForm(CONSOLE, maintenanceForm(node, true)),
   fence: ({ node }, { nodes }) =>
-    byForm(MODIFY, fenceForm('fence', node, nodes.some(({ name, online }) => name === node && online))),
+    byForm(
+      MODIFY,
+      fenceForm(
+        'fence',
+        node,
+        nodes.some(({ name, online }) => name === node && online),
+      ),
+    ),
   manage: ({ storage }) => ({
     need: { privilege: 'Datastore.Allocate', path: '/storage' },
     label: `${dialogText('manageNamed', { id: storage })}…`,
@@ -56,7 +76,7 @@ const REMEDIES: Record<RemedyName, (objects: Objects, cluster: Cluster) => Remed
 };
 
 export function RemedyButton({ name, problem }: { name: RemedyName; problem: Problem }) {
-  const { node = '', storage = '', volume = '', lun: wwid = '', action_msg } = problem;
+  const { node = '', storage = '', volume = '', object = '', lun: wwid = object, action_msg } = problem;
   const objects = { node, storage, volume, wwid, ...action_msg?.values };
   const { need, label, run } = REMEDIES[name](objects, useCluster());
   return (

@@ -89,4 +89,22 @@ export const t = catalogue({
     '{node} 仍占用 {id} 的 {n} 个卷',
     '{node} досі утримує томів сховища {id}: {n}',
   ],
+  weakArray: [
+    'An array fences, with weaknesses',
+    'Ein Array sperrt Knoten aus, hat aber Schwächen',
+    '有一个阵列可以屏蔽节点，但存在弱点',
+    'Масив блокує вузли, але має слабкі місця',
+  ],
+  weakArrayHelp: [
+    'Its test has found cases in which a fence is not enough. Give each node a fence device.',
+    'Sein Test hat Fälle gefunden, in denen das Aussperren nicht genügt. Geben Sie jedem Knoten ein Fence-Gerät.',
+    '测试发现在某些情况下仅靠屏蔽还不够。请为每个节点配置屏蔽设备。',
+    'Його тест виявив випадки, коли блокування недостатньо. Додайте кожному вузлу пристрій блокування.',
+  ],
+  weakArrayAccepted: [
+    'The warning ends until the array is tested again. The page of the LUN keeps the result.',
+    'Die Warnung endet, bis das Array erneut getestet wird. Die Seite der LUN behält das Ergebnis.',
+    '该警告将结束，直到再次测试该阵列。LUN 页面会保留测试结果。',
+    'Попередження зникне до наступного тесту масиву. Результат залишиться на сторінці LUN.',
+  ],
 });

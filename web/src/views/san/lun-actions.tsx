@@ -19,7 +19,8 @@ interface DialogProps {
   onClose: () => void;
 }
 
-export const allow = (wwid: string, alias?: string) => request('PUT', path`/cluster/multipath/${wwid}`, { alias });
+export const allow = (wwid: string, alias?: string) =>
+  request('PUT', path`/cluster/multipath/${wwid}`, { alias });
 
 /** Starts a resize or a removal, and shows its steps on the LUN's page. */
 export async function startJob(method: 'PUT' | 'DELETE', wwid: string) {

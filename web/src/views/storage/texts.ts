@@ -512,6 +512,11 @@ export const t = catalogue({
     '您将看不到此卷：它属于客户机 {vmid}，而您对其没有 VM.Config.Disk 权限。',
     'Ви не побачите цей том: він належить машині {vmid}, для якої вам бракує VM.Config.Disk.',
   ],
-  activateOn: ["Activate on {node}", "Auf {node} aktivieren", "在 {node} 上激活", "Активувати на {node}"],
-  activateHelp: ["{node} takes {volume}, so that no other node can use it.", "{node} übernimmt {volume}, sodass kein anderer Knoten es nutzen kann.", "{node} 将占用 {volume}，使其他节点无法使用。", "{node} займе {volume}, щоб ним не міг скористатися жоден інший вузол."],
+  activateOn: ['Activate on {node}', 'Auf {node} aktivieren', '在 {node} 上激活', 'Активувати на {node}'],
+  activateHelp: [
+    '{node} takes {volume}, so that no other node can use it.',
+    '{node} übernimmt {volume}, sodass kein anderer Knoten es nutzen kann.',
+    '{node} 将占用 {volume}，使其他节点无法使用。',
+    '{node} займе {volume}, щоб ним не міг скористатися жоден інший вузол.',
+  ],
 });
