@@ -37,6 +37,7 @@ export function foldLostNodes(troubles: Trouble[], affected: Problem[] = []): Tr
       ...trouble,
       title: fates.length > 0 ? `${trouble.title}: ${fates.join('; ')}` : trouble.title,
       detail: sentences(...effects.map(({ title }) => title !== trouble.title && title)),
+      reports: [trouble, ...effects].flatMap(({ reports }) => reports),
       alarms: [trouble, ...effects].flatMap(({ alarms = [] }) => alarms),
     };
   });
