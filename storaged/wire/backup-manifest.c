@@ -28,6 +28,7 @@ const JsonField manifest_disk_fields[] = {
         JSON_CHARS(ManifestDisk, format, "format"),
         JSON_BOOL(ManifestDisk, is_encrypted, "encrypted"),
         JSON_BOOL(ManifestDisk, is_compressed, "compressed"),
+        JSON_UINT(ManifestDisk, data_size, "data-size"),
         JSON_STRUCTS(ManifestDisk, layers, "layers", layer_fields),
         JSON_ENUM(ManifestDisk, method, "method", backup_methods),
         JSON_ENUM(ManifestDisk, reason, "reason", backup_reasons, JSON_LENIENT),

@@ -44,6 +44,7 @@ typedef struct ManifestDisk {
         char format[16];                       /* of the guest's disk; empty in a backup of 0.6.0 */
         bool is_encrypted; /* the data is the disk's image in that format, byte by byte, and not what the guest sees */
         bool is_compressed;
+        uint64_t data_size; /* of the blocks that are not zero; 0 also in a backup of 0.6.0 */
 
         /* Only an incremental backup has the following members. */
         VEC(ManifestLayer) layers; /* all that the disk needs, the base first */

@@ -13,6 +13,7 @@
 #include "wire/json-literal.h"
 
 #define SWEEP_ROUNDS_MAX 5
+#define SWEEP_MARKER ".sweep"
 
 /* A backup that is published or under way. */
 typedef struct Member {
@@ -124,6 +125,7 @@ static const ManifestDisk *find_layer(const Manifest *m, const char *file, size_
 void backup_parent_deinit(BackupParent *parent)
 {
         free(TAKE(parent->file));
+        free(TAKE(parent->flaw));
         manifest_deinit(&parent->manifest);
         strlist_deinit(&parent->damaged);
 }
@@ -136,6 +138,8 @@ static int try_parent(const Series *s, const Member *member, BackupParent *ret)
         if (!TRY(read_member(s, member, &f, &m)) || !manifest_has_layers(&m))
                 return 0;
         const int r = backup_files_check(s->call, &f, &m);
+        if (r == -EBADMSG && !ret->flaw)
+                ret->flaw = xstrdup(s->call->err->text);
         if (r == -EBADMSG)
                 return 0;
         TRY(r);
@@ -146,7 +150,7 @@ static int try_parent(const Series *s, const Member *member, BackupParent *ret)
 }
 
 /* A backup that only lacks some writes has intact layers, and a comparison with it gives a right backup. */
-static int note_damaged_chains(const Series *s, const Member *member, BackupParent *parent)
+static int note_damaged_chains(const Series *s, const Member *member, const Manifest *of, StrList *slots)
 {
         AUTO(backup_files_deinit) BackupFiles f = { 0 };
         AUTO(manifest_deinit) Manifest m = { 0 };
@@ -154,9 +158,22 @@ static int note_damaged_chains(const Series *s, const Member *member, BackupPare
 
         if (!TRY(read_member(s, member, &f, &m)) || TRY(backup_files_read_mark(s->call, &f)) != MARK_DAMAGED)
                 return 0;
-        VEC_EACH (disk, &parent->manifest.disks)
+        VEC_EACH (disk, &of->disks)
                 if (disk->layers.n > 0 && find_layer(&m, disk->layers.items[0].file, &index))
-                        strlist_append(&parent->damaged, disk->slot);
+                        strlist_append(slots, disk->slot);
+        return 0;
+}
+
+int backup_series_list_damaged(Call *c, const BackupFiles *f, const Manifest *m, StrList *slots)
+{
+        AUTO(series_deinit) Series s = { 0 };
+
+        if (!manifest_has_layers(m))
+                return 0;
+        TRY(series_read(c, f, &s));
+        VEC_EACH (member, &s.members)
+                if (is_marked(&s, member))
+                        TRY(note_damaged_chains(&s, member, m, slots));
         return 0;
 }
 
@@ -174,10 +191,9 @@ int backup_series_find_parent(Call *c, const BackupFiles *f, BackupParent *ret)
                 if (is_alike && !is_marked(&s, member))
                         TRY(try_parent(&s, member, ret));
         }
-        VEC_EACH (member, &s.members)
-                if (ret->file && is_marked(&s, member))
-                        TRY(note_damaged_chains(&s, member, ret));
-        return 0;
+        if (ret->flaw)
+                TRY(backup_series_mark_damaged(c, f, NULL));
+        return backup_series_list_damaged(c, f, &ret->manifest, &ret->damaged);
 }
 
 /* --- finding shared layers */
@@ -395,22 +411,54 @@ static uint64_t measure_own_layers(const Series *s, const BackupFiles *f)
         return bytes;
 }
 
-static int sweep(Call *c, const BackupFiles *f, SweepResult *result)
+/* The marker comes before the listings that decide, so a move either is seen in those, or sees the marker. */
+static int remove_spare(Series *s, const BackupFiles *f, const char *marker, Candidates *spare, SweepResult *result)
 {
-        AUTO(candidates_deinit) Candidates spare = { 0 };
-        AUTO(series_deinit) Series s = { 0 };
+        Call *c = s->call;
+        const int r = backup_files_create(c, marker, "", 0);
+        const bool is_full = r == -ENOSPC || r == -EDQUOT; /* then no backup can be moved here, either */
 
-        TRY(series_read(c, f, &s));
-        find_candidates(&s, &spare);
-        if (spare.n > 0)
-                TRY(confirm_spare(&s, f, &spare, result));
-        VEC_EACH (layer, &spare) {
+        if (r < 0 && r != -EEXIST && !is_full)
+                return r;
+        series_deinit(s);
+        TRY(series_read(c, f, s));
+        TRY(confirm_spare(s, f, spare, result));
+        VEC_EACH (layer, spare) {
                 AUTO(freep) char *path = xasprintf("%s/%s", f->directory, layer->file);
 
                 TRY(backup_files_remove(c, path));
                 (void) fault_point("backup.layer-removed");
         }
+        return 0;
+}
+
+static int sweep(Call *c, const BackupFiles *f, SweepResult *result)
+{
+        AUTO(freep) char *marker = xasprintf("%s" SWEEP_MARKER, f->stem);
+        AUTO(candidates_deinit) Candidates spare = { 0 };
+        AUTO(series_deinit) Series s = { 0 };
+
+        TRY(series_read(c, f, &s));
+        find_candidates(&s, &spare);
+        const int r = spare.n > 0 ? remove_spare(&s, f, marker, &spare, result) : 0;
+        (void) unlink(marker); /* if it stays, a move names it */
+        TRY(r);
         result->kept_bytes = measure_own_layers(&s, f);
+        return 0;
+}
+
+int backup_series_check_no_sweep(Call *c, const BackupFiles *f)
+{
+        AUTO(series_deinit) Series s = { 0 };
+
+        TRY(series_read(c, f, &s));
+        VEC_EACH (file, &s.files)
+                if (str_ends_with(*file, SWEEP_MARKER))
+                        return error_set(c->err, -EBUSY,
+                                         MSG(LAYERS_ARE_BEING_REMOVED,
+                                             "a node is removing this guest's spare layers on storage '%s': try "
+                                             "again, or delete %s/%s if that node has crashed"),
+                                         c->target->storage, f->directory, *file);
         return 0;
 }
 

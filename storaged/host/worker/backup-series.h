@@ -15,11 +15,14 @@ typedef struct BackupParent {
         char *file; /* the name of its manifest, or NULL if there is no such backup */
         Manifest manifest;
         StrList damaged; /* the slots whose chain has a damaged backup */
+        char *flaw;      /* which file a newer backup was found to lack, or NULL. Those that need it are marked */
 } BackupParent;
 
 void backup_parent_deinit(BackupParent *parent);
 /* Finds the newest good backup before `f` that has layers, and leaves out the same disks. Fills a zeroed struct. */
 int backup_series_find_parent(Call *c, const BackupFiles *f, BackupParent *ret);
+/* Appends the slots of the disks in `m` whose chain has a backup that is marked as damaged. */
+int backup_series_list_damaged(Call *c, const BackupFiles *f, const Manifest *m, StrList *slots);
 /* Returns 1 if the storage lists this file of the guest now, 0 if not, or an error. */
 int backup_series_has_file(Call *c, const BackupFiles *f, const char *file);
 /* Adds a key to `layers` for each layer that another backup of the guest lists. Without `with_damaged`, a good one. */
@@ -37,3 +40,8 @@ typedef struct SweepResult {
 
 /* Removes the guest's layers that no claim and no manifest lists. A failure only leaves spare files. */
 SweepResult backup_series_sweep(Call *c, const BackupFiles *f);
+/*
+ * Fails while any node removes layers of the guest. A move calls this after its claim, because it may bring back a
+ * layer that a hanging node has already found to be spare.
+ */
+int backup_series_check_no_sweep(Call *c, const BackupFiles *f);

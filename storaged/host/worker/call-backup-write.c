@@ -256,6 +256,10 @@ static int write_disk(Write *w)
 {
         TRY(backup_run_within_reserve(w->call, w->files.directory, copy_to_image, w));
         TRY(set_checksum(w));
+        if (is_overlay(w))
+                w->disk.data_size = w->parent.data_size + (uint64_t) w->changes.n_gained * BACKUP_BLOCK;
+        else
+                w->disk.data_size = roundup(w->copy.written, BACKUP_BLOCK);
         TRY(backup_target_finish(&w->target, &w->disk.file_size));
         if (w->disk.method != BACKUP_PLAIN)
                 set_layers(w);

@@ -85,11 +85,12 @@ int call_backup_begin(Call *c)
                 TRY(json_struct_read(manifest_fields, json_get(c->args, "manifest"), &parent.manifest, c->err));
         (void) fault_point("backup.parent-found");
         TRY(write_claim(c, &f, &parent.manifest));
-        if (!parent.file || !TRY(backup_series_has_file(c, &f, parent.file)))
-                return 0;
-        AUTO_JSON *reply =
-                JSON_OBJECT(J_STRING("file", parent.file), J_VALUE("damaged", json_array()),
-                            J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &parent.manifest))));
+        if (json_get(c->args, "manifest") && manifest_has_layers(&parent.manifest))
+                return backup_series_check_no_sweep(c, &f);
+        AUTO_JSON *reply = JSON_OBJECT(J_STRING("flaw", parent.flaw), J_VALUE("damaged", json_array()));
+        if (parent.file && TRY(backup_series_has_file(c, &f, parent.file)))
+                JSON_SET(reply, J_STRING("file", parent.file),
+                         J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &parent.manifest))));
         VEC_EACH (slot, &parent.damaged)
                 json_array_append(json_get(reply, "damaged"), json_string(*slot));
         strbuf_adds(c->reply, json_text(reply));
@@ -219,6 +220,21 @@ static int publish_disk(Call *c, const BackupFiles *f, const ManifestDisk *disk)
         return backup_chain_check(&chain, disk->size, c->err);
 }
 
+/* A verification marks only the backups that it sees, and may have ended while this one was being written. */
+static int check_chains(Call *c, const BackupFiles *f, const Manifest *m)
+{
+        AUTO(strlist_deinit) StrList damaged = STRLIST_INIT;
+
+        TRY(backup_series_list_damaged(c, f, m, &damaged));
+        if (damaged.n == 0)
+                return 0;
+        TRY(backup_files_set_mark(c, f, MARK_DAMAGED));
+        return error_set(c->err, -EBADMSG,
+                         MSG(CHAIN_DAMAGED_MEANWHILE,
+                             "a backup that disk %s builds on has just been found damaged: back the guest up again"),
+                         damaged.items[0]);
+}
+
 /* Lists show a backup's notes. */
 static int write_notes(Call *c, const BackupFiles *f, const char *freeze_failure)
 {
@@ -248,7 +264,8 @@ int call_backup_publish(Call *c)
                 TRY(write_notes(c, &f, m.freeze_failure));
         complete = json_checked(json_struct_new(manifest_fields, &m));
         text = xasprintf("%s\n", json_object_to_json_string_ext(complete, JSON_C_TO_STRING_PRETTY));
-        return publish_file(c, f.manifest, text, strlen(text), &(ManifestFile) { 0 });
+        TRY(publish_file(c, f.manifest, text, strlen(text), &(ManifestFile) { 0 }));
+        return check_chains(c, &f, &m);
 }
 
 /* --- reading */

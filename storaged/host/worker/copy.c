@@ -443,14 +443,20 @@ static void sum_changes(Thread *t, const Piece *k, size_t at, size_t end, uint64
         if (!k->is_target_zero)
                 c->changes->old_checksum ^= checksum_range(c->sum.kind, t->old + at, n, offset);
         c->changes->n_blocks += n / HASHED_BLOCK;
-        for (size_t i = 0; c->changes->expected && i < n; i += HASHED_BLOCK)
-                c->changes->n_unexpected += !block_map_has(c->changes->expected, (offset + i) / HASHED_BLOCK);
+        for (size_t i = 0; i < n; i += HASHED_BLOCK) {
+                const bool was_zero = k->is_target_zero || bytes_are_zero(t->old + at + i, HASHED_BLOCK);
+
+                c->changes->n_gained += was_zero - bytes_are_zero(t->data + at + i, HASHED_BLOCK);
+                if (c->changes->expected && !block_map_has(c->changes->expected, (offset + i) / HASHED_BLOCK))
+                        c->changes->n_unexpected++;
+        }
 }
 
 static int write_difference(Thread *t, const Piece *k, size_t at, size_t end, uint64_t offset)
 {
         Engine *e = t->pass->engine;
 
+        e->copy->written += end - at;
         if (e->copy->changes)
                 sum_changes(t, k, at, end, offset);
         if (e->copy->changed || e->copy->changes)

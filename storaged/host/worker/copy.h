@@ -38,6 +38,7 @@ typedef struct CopyChanges {
         /* The remaining members are results. */
         _Atomic uint64_t n_blocks;
         _Atomic uint64_t n_unexpected;
+        _Atomic int64_t n_gained;                    /* by how many the blocks that are not zero have increased */
         _Atomic uint64_t old_checksum, new_checksum; /* of only those blocks */
 } CopyChanges;
 
@@ -68,9 +69,10 @@ typedef struct Copy {
 
         /* The remaining members are results, which copy_run() sets. */
         CopySum read_back;
-        uint64_t offloaded; /* bytes that the storage has copied itself */
-        uint64_t hashed;    /* bytes that the storage has hashed itself, so that they were not read */
-        const Disk *failed; /* the disk that could not be read or written; NULL: something else failed */
+        _Atomic uint64_t written; /* bytes that differed from the target, as far as that is known */
+        uint64_t offloaded;       /* bytes that the storage has copied itself */
+        uint64_t hashed;          /* bytes that the storage has hashed itself, so that they were not read */
+        const Disk *failed;       /* the disk that could not be read or written; NULL: something else failed */
         bool is_write_failure;
         uint64_t failed_at;
 } Copy;

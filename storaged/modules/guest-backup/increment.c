@@ -55,6 +55,9 @@ int job_increment_claim(Job *j, Increment *x, struct storaged_error *err)
         keep_to_previous_release(j, x);
         begin.args = JSON_OBJECT(J_BOOLEAN("incremental", x->options.length > 1));
         TRY(job_backup_call(j, &begin, err));
+        if (json_get(begin.answer, "flaw"))
+                job_log(j, "warning: earlier backups lack a file, and are marked as invalid: %s",
+                        json_get_string(begin.answer, "flaw"));
         if (!json_get(begin.answer, "file"))
                 return 0;
         x->parent_volid = xasprintf("%.*s:backup/%s", (int) strcspn(x->volid, ":"), x->volid,

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/fault.h"
 #include "base/try.h"
+#include "core/module.h"
 #include "core/volume/volume.h"
 #include "modules/guest-backup/backup-inventory.h"
 #include "modules/guest-backup/calls.h"
@@ -23,7 +24,7 @@ typedef struct Relocation {
         const BackupMove *move;
         BackupInventory source;
         json_object *present; /* the layers that other backups have at the target */
-        json_object *staying; /* the layers that other backups keep at the source */
+        json_object *staying; /* in a drain: the layers that other backups keep at the source; or else NULL */
         StrList lost;         /* the attributes of files that the target can't keep */
         uint64_t total, done; /* in bytes to copy */
         uint64_t length;      /* of the file that is being copied */
@@ -166,8 +167,8 @@ static int is_intact(Job *j, Relocation *x, const ManifestDisk *disk, size_t ind
 }
 
 /*
- * Returns 1 if the target has the layer already. That layer is read only if no other backup keeps it at the source, so
- * that a whole chain moves without reading its base again for each backup.
+ * Returns 1 if the target has the layer already, intact. A drain moves all backups, and so reads a layer only with the
+ * last one that needs it. It would otherwise read a chain's base again for each backup.
  */
 static int has_layer(Job *j, Relocation *x, const ManifestDisk *disk, size_t index, const char *file,
                      struct storaged_error *err)
@@ -278,6 +279,12 @@ static int copy_files(Job *j, Relocation *x, struct storaged_error *err)
         return check_files(j, x, x->move->to, err);
 }
 
+static int has_drain(Core *c, void *storage, struct storaged_error *err)
+{
+        (void) err;
+        return MODULE_HOOK(has_drain) && MODULE_HOOK(has_drain)(&c->paths, storage) > 0;
+}
+
 int job_relocate_copy(Job *j, const BackupMove *move, struct storaged_error *err)
 {
         AUTO(relocation_deinit) Relocation x = { move };
@@ -285,7 +292,9 @@ int job_relocate_copy(Job *j, const BackupMove *move, struct storaged_error *err
 
         TRY(job_backup_inventory(j, move->from, false, &x.source, err));
         TRY(check_files(j, &x, move->from, err));
-        TRY(list_shared(j, move->from, true, &x.staying, err));
+        AUTO(freep) char *storage = xstrndup(move->from, strcspn(move->from, ":"));
+        if (TRY(job_in_io_thread(j, has_drain, storage, err)))
+                TRY(list_shared(j, move->from, true, &x.staying, err));
         TRY(job_leftovers_await(j, move->to, err));
         TRY(job_leftovers_of_backup(j, x.source.manifest.name, move->to, &leftovers, err));
         const int r = copy_files(j, &x, err);

@@ -257,13 +257,13 @@ static const char *choose_format(const StorageConfig *s, const RestoreSpec *spec
 static uint64_t count_space(const StorageConfig *s, const char *format, const ManifestDisk *disk)
 {
         const Feature *feature = type_find_feature(s->type, format, false);
+        const uint64_t data = disk->data_size ?: disk->file_size;
 
         if (storage_is_thin(s) && str_eq(format, "qcow2"))
-                return storage_count_thin(s, disk->size, disk->file_size, 1);
+                return storage_count_thin(s, disk->size, data, 1);
         if (s->type->naming == STORAGED_NAMING_ZFS) /* it may compress the data */
                 return 0;
-        return feature && (feature->current & STORAGED_FEATURE_SPARSEINIT) ? MIN(disk->size, disk->file_size)
-                                                                           : disk->size;
+        return feature && (feature->current & STORAGED_FEATURE_SPARSEINIT) ? MIN(disk->size, data) : disk->size;
 }
 
 static int check_space(Job *j, const Restore *x, uint64_t needed, struct storaged_error *err)

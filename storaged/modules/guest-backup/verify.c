@@ -130,7 +130,10 @@ int job_stored_backup_read_back(Job *j, const char *volid, const ManifestDisk *d
                 JSON_OBJECT(J_BOOLEAN("partial", true), J_IF(disk->layers.n > 0, J_UINT("layer", disk->layers.n - 1)));
 
         TRY(check_disk(j, volid, disk, args, limit, err));
-        job_log(j, "verified %s: checksum %s", disk->slot, disk->checksum);
+        if (disk->method == BACKUP_TRACKED) /* the lower layers were not read */
+                job_log(j, "verified the new layer of %s", disk->slot);
+        else
+                job_log(j, "verified %s: checksum %s", disk->slot, disk->checksum);
         return 0;
 }
 

@@ -98,8 +98,8 @@ class Moves(MoveTest):
         self.change(5)
         self.assertEqual(len(self.layers(self.increment("compared", storage="far"))), 4)
 
-    def test_a_damaged_layer_at_the_target_is_replaced_before_the_last_good_one_goes(self) -> None:
-        first, second = self.chain(2)
+    def test_a_damaged_layer_at_the_target_is_replaced_before_the_source_goes(self) -> None:
+        first, second, _ = self.chain(3)
         base = self.layers(first)[0].name
         self.move(first, "far", delete=1)
         spoil(self.far / base)

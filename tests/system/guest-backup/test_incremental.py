@@ -9,7 +9,7 @@ import pathlib
 import signal
 import unittest
 
-from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, run, seed, wait_until
+from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, run, seed, tmpfs, wait_until
 from tests.lib.guests.backups import UUID
 from tests.lib.guests.increments import BLOCK, WithIncrements
 from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
@@ -147,6 +147,26 @@ class Methods(IncrementTest):
             self.increment("full", "resized")
             self.change(SIZE // BLOCK + 3)
             self.increment("tracked")
+
+    def test_a_disk_with_a_filter_survives_a_resize(self):
+        self.use_as_second(self.second, "copy_on_read='on'")
+        self.chain(2)
+        self.virsh("blockresize", "web", "vdb", "256M")
+        self.io("write -P 1 200M 64k")
+        self.guest.writes()
+
+    def test_a_restore_counts_the_data_of_all_layers(self):
+        self.io("write -P 7 0 4M")
+        self.increment("full", compress=1)
+        self.io("write -z 0 1M", "write -P 8 1M 1M", "write -P 9 10M 64k")
+        backup = self.increment("tracked")
+        data = self.saved[backup]
+        self.assertEqual(self.second_of(backup)["data-size"], BLOCK * sum(any(data[at:at + BLOCK]) for at in range(0, SIZE, BLOCK)))
+        os.mkdir(small := self.tmp + "/small")
+        with tmpfs(small, "4m"):
+            self.d.add_dir("small", small)
+            self.assertIn("the disks need", self.refusal("guest", "restore", backup, "--storage", "small", "--disks-only", "--include-disks", "vdb"))
+            self.d.pvesm("remove", "small")
 
     def test_a_failed_backup_and_other_series_lose_no_change(self):
         self.add_dirs("offsite")
@@ -302,6 +322,9 @@ class Freeing(IncrementTest):
         [backup] = self.chain(1)
         self.crash("backup.layer-removed=kill", lambda: self.d.delete(self.d.at("nas", "/content/" + backup)))
         self.assertEqual((self.backups(), len(self.stored_layers())), ([], 1))
+        self.add_dirs("far")
+        other = self.increment("full", storage="far")
+        self.assertIn("is removing this guest's spare layers", self.refusal("move", other, "nas"))  # the worker might only hang
         self.increment("full")
         self.assertEqual(self.stored_layers(), self.needed_files())
 
@@ -335,6 +358,23 @@ class Damage(IncrementTest):
         layer.unlink()
         self.refusal("guest", "verify", backups[3])
         self.increment("full", "chain-damaged")
+
+    def test_a_backup_marks_those_that_have_lost_a_layer(self):
+        backups = self.chain(3)
+        self.layers(backups[1])[-1].unlink()
+        self.increment("full", "chain-damaged")
+        self.assertIn("earlier backups lack a file", self.said)
+        self.assertEqual(self.formats(), ["libvirt", "invalid", "invalid", "libvirt"])
+
+    def test_damage_that_is_found_during_a_backup_fails_it(self):
+        [parent] = self.chain(1)
+        self.spoil(self.layers(parent)[0], f"write -P 1 {DATA * BLOCK} 512")
+        self.io("write -P 5 0 3M")
+        upid = self.wait_copying(self.begin_backup(chain=30, bwlimit=1))
+        self.refusal("guest", "verify", parent)
+        self.release(upid)
+        self.assertIn("has just been found damaged", self.failure(upid))
+        self.assertEqual(self.formats(), ["invalid"] * 2)
 
     def test_a_comparison_finds_a_damaged_parent(self):
         backups = self.chain(2)

@@ -2,6 +2,7 @@
 #include "helpers/guest/libvirt/bitmap.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "wire/hashing-disk.h"
@@ -45,30 +46,29 @@ static int fail_replaced(const Step *s)
 
 /* --- beginning a bitmap */
 
-/* Returns the top node of the disk, borrowed from the answer to query-block, or NULL. */
-static json_object *find_top_node(const Step *s, json_object *drives)
+/*
+ * Returns the node of the disk's top layer, borrowed from the list of nodes, or NULL. A raw layer may lack the first
+ * two kinds. A filter above that node, as for copy_on_read, must get no bitmap: a resize would not reach it, and QEMU
+ * would abort at the next write behind the old end.
+ */
+static json_object *find_top_node(const Step *s, json_object *nodes)
 {
-        const char *alias = xml_get(xml_child(s->disk, "alias"), "name");
-        AUTO(freep) char *folder = xasprintf("/machine/peripheral/%s/", alias ?: "");
+        static const char *const kinds[] = { "format", "slice-sto", "storage" };
+        json_object *node = NULL;
+        char name[NODE_SIZE];
 
-        JSON_EACH (drive, drives) {
-                const char *device = json_get_string(drive, "qdev") ?: "";
-
-                if (alias && (str_eq(device, alias) || str_skip(device, folder)))
-                        return json_get(drive, "inserted");
-        }
-        return NULL;
+        for (size_t i = 0; i < ELEMENTSOF(kinds) && !node; i++)
+                node = json_find_row(nodes, "node-name", disk_xml_name_node(s->disk, kinds[i], name));
+        return node;
 }
 
 /* Removes what earlier backups have left, so that bitmaps need no record, and no removal after a crash. */
-static int remove_others(const Step *s, const char *top)
+static int remove_others(const Step *s, json_object *nodes, const char *top)
 {
         char prefix[NAME_SIZE], parent[NAME_SIZE];
-        AUTO_JSON *nodes = NULL;
 
         name_bitmap(s, "", "", prefix);
         name_bitmap(s, json_get_string(s->args, "parent"), "", parent);
-        TRY(domain_list_nodes(s->domain, &nodes, s->err));
         JSON_EACH (node, nodes)
                 JSON_EACH (bitmap, json_get(node, "dirty-bitmaps")) {
                         const char *name = json_get_string(bitmap, "name") ?: "";
@@ -95,19 +95,19 @@ static bool has_parent_bitmap(const Step *s, json_object *top)
 
 static int op_begin(const Step *s, json_object **ret)
 {
-        AUTO_JSON *drives = NULL;
+        AUTO_JSON *nodes = NULL;
         char name[NAME_SIZE];
 
         if (xml_child(s->disk, "readonly")) {
                 *ret = JSON_OBJECT(J_BOOL01("read-only", true));
                 return 0;
         }
-        TRY(domain_run_qmp(s->domain, "query-block", json_empty_object(), &drives, s->err));
-        json_object *top = find_top_node(s, drives);
+        TRY(domain_list_nodes(s->domain, &nodes, s->err));
+        json_object *top = find_top_node(s, nodes);
         const char *node = json_get_string(top, "node-name");
         if (!node || !get_index(s))
                 return fail_replaced(s);
-        TRY(remove_others(s, node));
+        TRY(remove_others(s, nodes, node));
         name_bitmap(s, json_get_string(s->args, "token"), "", name);
         TRY(domain_run_qmp(s->domain, "block-dirty-bitmap-add", describe_bitmap(node, name, false), NULL, s->err));
         *ret = JSON_OBJECT(J_STRING("node", node), J_STRING("index", get_index(s)),
