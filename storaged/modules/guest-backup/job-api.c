@@ -113,7 +113,7 @@ static int list_scheduled(Job *j, Request *r, json_object **ret, struct storaged
         VEC_EACH (scheduled, &plan->backups)
                 json_array_append(*ret, scheduled_backup_to_json(scheduled));
         JSON_EACH (scheduled, *ret)
-                scheduled_backup_add_state(scheduled, problems);
+                scheduled_backup_add_state(scheduled, problems, r->core->node);
         rows_keep(r, *ret, shows_scheduled);
         return 0;
 }

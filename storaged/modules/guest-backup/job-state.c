@@ -53,11 +53,14 @@ void backup_job_add_state(json_object *job, json_object *problems)
         JSON_SET(job, J_STRING("state", judge_job(job, own)), J_VALUE("problems", own));
 }
 
-void scheduled_backup_add_state(json_object *scheduled, json_object *problems)
+void scheduled_backup_add_state(json_object *scheduled, json_object *problems, const char *here)
 {
+        /* This node knows its own attempts better than its last problems do. */
+        const bool is_elsewhere = !str_eq(json_get_string(scheduled, "node"), here);
+
         JSON_EACH (problem, problems) {
                 const bool is_about_it = has_same(problem, scheduled, "job") && has_same(problem, scheduled, "guest");
-                const bool is_failure = is_about_it && is_overdue(problem);
+                const bool is_failure = is_elsewhere && is_about_it && is_overdue(problem);
 
                 /* Only the guest's node makes its backups. */
                 if (!has_same(problem, scheduled, "node") || (!is_failure && !blocks_storage(problem, scheduled)))

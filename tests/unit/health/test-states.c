@@ -143,9 +143,9 @@ static void a_backup_has_the_problems_of_its_own_node(void **state)
         assert_int_equal(json_count_rows(json_get(job, "problems")), 1);
         backup_job_add_state(bound, problems);
         assert_string_equal(json_get_string(bound, "state"), "ok");
-        scheduled_backup_add_state(near, problems);
+        scheduled_backup_add_state(near, problems, "n1");
         assert_string_equal(json_get_string(near, "state"), "current");
-        scheduled_backup_add_state(far, problems);
+        scheduled_backup_add_state(far, problems, "n1");
         assert_string_equal(json_get_string(far, "state"), "blocked");
         assert_string_equal(json_get_string(far, "reason"), "silent");
 }
