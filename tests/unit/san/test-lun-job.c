@@ -551,10 +551,10 @@ static void scan_all_or_one(void **state)
 {
         (void) state;
         assert_string_equal(run(job_lun_scan), "OK");
-        assert_string_equal(play->calls.data, "n2 lun-scan\nn1 lun-scan\n");
+        assert_string_equal(play->calls.data, "n2 lun-scan\nn1 lun-scan\n" LOOK);
         assert_non_null(json_get(play->result, "n2"));
         assert_string_equal(run_request(job_lun_scan, &(LunRequest) { .node = "n2", .target = "t", .lun = "5" }), "OK");
-        assert_string_equal(play->calls.data, "n2 lun-scan lun=5 target=t\n");
+        assert_string_equal(play->calls.data, "n2 lun-scan lun=5 target=t\n" LOOK);
         refuses = "lun-scan";
         assert_string_equal(run(job_lun_scan), "played");
         assert_non_null(json_get(play->result, "n1"));
@@ -576,9 +576,12 @@ static void resize_and_scan_with_a_fault_at_each_point(void **state)
                                 nodes[1].extra = nodes[2].extra = IN_VG;
                                 (void) run(jobs[i]);
                                 is_over = !was_harmed();
-                                /* the job was stopped in its last step, or no fault has hit it */
+                                const bool is_reread = i == 1 && str_ends_with(play->calls.data, LOOK);
+                                /* the fault came in the last step, or in the optional one after a scan, or not at all
+                                 */
                                 if (str_eq(play->text, "OK"))
-                                        assert_true((is_over || harm <= END) && (i == 1 || pv_size == 2048));
+                                        assert_true((is_over || harm <= END || is_reread) &&
+                                                    (i == 1 || pv_size == 2048));
                                 else
                                         assert_contains(play->text, harm <= END ? "received interrupt" : "played");
                                 play->cut = PLAY_WHOLE;

@@ -106,6 +106,7 @@ static const char *run(enum vg_work work, const char *vg)
 #define BOTH(request) N2(request) N1(request)
 #define LOCKED " (storage-ibm)"
 #define FOLLOW N2("guard-follow storage=ibm") /* the task succeeds even if this step fails */
+#define REREAD BOTH("luns")                   /* likewise; it follows each change of a LUN's content */
 
 static const struct {
         enum vg_work work;
@@ -115,10 +116,11 @@ static const struct {
           BOTH("lock-check locking=sanlock vgname=vg1") /* both nodes are asked in parallel */
           BOTH("luns") N1("vg-create device=/dev/n1 host-id=1 locking=sanlock vgname=vg1")
                   N1("lock-start device=/dev/n1 host-id=1 vgname=vg1")
-                          N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") },
-        { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW },
-        { VG_REDUCE, "vg1", N1("luns") N2("vg-active vgname=vg1") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) },
-        { VG_DESTROY, "vg2", BOTH("vg-info vgname=vg2") N2("lock-stop vgname=vg2") N1("vg-destroy vgname=vg2") },
+                          N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") REREAD },
+        { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD },
+        { VG_REDUCE, "vg1",
+          N1("luns") N2("vg-active vgname=vg1") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) REREAD },
+        { VG_DESTROY, "vg2", BOTH("vg-info vgname=vg2") N2("lock-stop vgname=vg2") N1("vg-destroy vgname=vg2") REREAD },
         { VG_CONVERT, "vg1",
           BOTH("lock-check locking=sanlock") BOTH("vg-info vgname=vg1" LOCKED)
                   N1("vg-convert host-id=1 locking=sanlock vgname=vg1" LOCKED)
@@ -264,7 +266,10 @@ static void check_refused(Core *c)
 {
         (void) c;
         assert_memory_equal(play->calls.data, whole, play->calls.len);
-        assert_contains(play->text, strstr(play->calls.data, FOLLOW) ? "OK" : "played");
+        const bool is_optional =
+                strstr(play->calls.data, FOLLOW) || (str_ends_with(whole, REREAD) && str_eq(play->calls.data, whole));
+
+        assert_contains(play->text, is_optional ? "OK" : "played");
 }
 
 static void faults_at_each_step(void **state)
@@ -280,10 +285,11 @@ static void faults_at_each_step(void **state)
                 n_ended = 0;
                 assert_int_equal(nodes_cuts(PLAY_END, begin, check_ended), n);
                 /*
-                 * Some interruptions come too late to fail the job: one after the last step, and two more in the
-                 * optional step.
+                 * Some interruptions come too late to fail the job: one after the last step, and more in the optional
+                 * steps, which ask one node and two.
                  */
-                assert_int_equal(n_ended, n - (strstr(whole, FOLLOW) ? 3 : 1));
+                assert_int_equal(n_ended,
+                                 n - 1 - (strstr(whole, FOLLOW) ? 2 : 0) - (str_ends_with(whole, REREAD) ? 3 : 0));
                 nodes_refuse_each(whole, begin, check_refused);
         }
 }
@@ -294,7 +300,7 @@ static void open_lun_is_scanned_again(void **state)
         n_scans_open = 1;
         assert_string_equal(run(VG_EXTEND, "vg1"), "OK");
         assert_string_equal(play->calls.data,
-                            BOTH("luns") BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW);
+                            BOTH("luns") BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD);
         n_scans_open = 2;
         assert_contains(run(VG_EXTEND, "vg1"), "node n2 has it open");
         assert_string_equal(play->calls.data, BOTH("luns") BOTH("luns"));
