@@ -10,8 +10,9 @@
 
 #define BACKUP_PARTIAL ".partial" /* ends the name of each file until the backup is published */
 #define BACKUP_CLAIM ".claim"
-#define BACKUP_BLOCK HASHED_BLOCK /* the size of the clusters in a backup's images */
-#define BACKUP_FILE_MODE 0600     /* a definition can contain passwords */
+/* The size of the clusters in a backup's images. With a type of 32 bits, roundup() would cut sizes off at 4 GiB. */
+#define BACKUP_BLOCK ((uint64_t) HASHED_BLOCK)
+#define BACKUP_FILE_MODE 0600 /* a definition can contain passwords */
 
 typedef struct BackupFiles {
         char *directory;

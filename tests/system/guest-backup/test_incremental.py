@@ -148,6 +148,15 @@ class Methods(IncrementTest):
             self.change(SIZE // BLOCK + 3)
             self.increment("tracked")
 
+    def test_a_disk_of_more_than_4_gib(self):
+        self.use_as_second(self.disk("two", "qcow2", (9 << 30) + 4096))
+        for n, method in enumerate(("full", "tracked", "compared")):
+            self.io(f"write -P 7 {3 * n + 2}G 64k", "flush")
+            backup = self.back_up(**{"chain": 30, "compare-every": 2, "compress": int(n < 2)})
+            self.assertEqual((self.second_of(backup)["method"], self.blocks_of(backup)), (method, min(n, 1)))
+            run("qemu-img", "compare", "-U", self.d.path(self.second), self.layers(backup)[-1])
+        self.d.pvesm("guest", "verify", backup)
+
     def test_a_disk_with_a_filter_survives_a_resize(self):
         self.use_as_second(self.second, "copy_on_read='on'")
         self.chain(2)
