@@ -288,8 +288,9 @@ static void faults_at_each_step(void **state)
                  * Some interruptions come too late to fail the job: one after the last step, and more in the optional
                  * steps, which ask one node and two.
                  */
-                assert_int_equal(n_ended,
-                                 n - 1 - (strstr(whole, FOLLOW) ? 2 : 0) - (str_ends_with(whole, REREAD) ? 3 : 0));
+                const unsigned n_in_follow = strstr(whole, FOLLOW) ? 2 : 0;
+                const unsigned n_in_reread = str_ends_with(whole, REREAD) ? 3 : 0;
+                assert_int_equal(n_ended, n - 1 - n_in_follow - n_in_reread);
                 nodes_refuse_each(whole, begin, check_refused);
         }
 }
