@@ -265,7 +265,7 @@ int call_backup_publish(Call *c)
         complete = json_checked(json_struct_new(manifest_fields, &m));
         text = xasprintf("%s\n", json_object_to_json_string_ext(complete, JSON_C_TO_STRING_PRETTY));
         TRY(publish_file(c, f.manifest, text, strlen(text), &(ManifestFile) { 0 }));
-        return check_chains(c, &f, &m);
+        return json_get_bool(c->args, "knows-damage", false) ? 0 : check_chains(c, &f, &m);
 }
 
 /* --- reading */

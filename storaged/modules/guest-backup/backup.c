@@ -287,6 +287,8 @@ static int publish(Job *j, const Backup *b, struct storaged_error *err)
         AUTO(backup_call_deinit) BackupCall call = { "backup_publish", b->volid };
 
         call.args = JSON_OBJECT(J_VALUE("manifest", json_checked(json_struct_new(manifest_fields, &b->manifest))));
+        /* This backup has then marked its parent itself, for a disk that it has saved in full. */
+        JSON_SET(call.args, J_BOOLEAN("knows-damage", increment_has_rejected_parent(&b->increment)));
         call.attachment = json_get(b->description, "files");
         TRY(job_check_stop(j, err));
         job_undo(j);

@@ -155,6 +155,14 @@ void increment_reject_parent(Increment *x, const char *slot)
         get_disk(x, slot)->is_parent_unreadable = true;
 }
 
+bool increment_has_rejected_parent(const Increment *x)
+{
+        VEC_EACH (disk, &x->disks)
+                if (disk->is_parent_unreadable)
+                        return true;
+        return false;
+}
+
 /* --- what the new backup tells about the earlier ones */
 
 static void report_bypass(Job *j, const Increment *x, const ManifestDisk *parent)

@@ -38,5 +38,6 @@ int job_increment_begin_bitmap(Job *j, Increment *x, const char *slot, struct st
 int job_increment_plan_disk(Job *j, Increment *x, json_object *disk, json_object **ret, struct storaged_error *err);
 /* Makes the disk's next plan a full one. */
 void increment_reject_parent(Increment *x, const char *slot);
+bool increment_has_rejected_parent(const Increment *x);
 /* Marks the earlier backups that the new one has shown to be wrong. It may take as long as a verification. */
 void job_increment_mark_earlier(Job *j, const Increment *x, const Manifest *made, Limit *limit);

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import signal
+import time
 import unittest
 
 from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, run, seed, tmpfs, wait_until
@@ -474,6 +475,8 @@ class Histories(IncrementTest):
 
 class PreviousRelease(Migrating):
     def back_up(self, node, *options):
+        second = int(time.time())  # a restarted daemon does not know the time in its last backup's name
+        wait_until(lambda: int(time.time()) > second, "the next second begins", PATIENCE, 0.05)
         said = node.d.pvesm("guest", "backup", "web", "--storage", "pool", *options).out
         backup = said.split("'")[-2]
         return backup, json.loads(pathlib.Path(node.d.path(backup)).read_text())["version"], said
