@@ -16,7 +16,7 @@ extern const char codes_page[];
 __asm__(".pushsection .rodata\n"
         ".globl codes_page\n"
         ".hidden codes_page\n"
-        "codes_page: .incbin \"docs/codes.md\"\n"
+        "codes_page: .incbin \"docs/reference/codes.md\"\n"
         ".byte 0\n"
         ".popsection");
 

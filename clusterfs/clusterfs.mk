@@ -49,9 +49,9 @@ check-clusterfs: $(B)/clusterfs $(CLUSTERFS_UNIT) ## the cluster file system alo
 bench-clusterfs: $(B)/clusterfs ## speed of clusterfs on one and three nodes; PMXCFS=PROGRAM compares it with pmxcfs
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/clusterfs/bench.py
 
-clusterfs-posix: $(B)/clusterfs ## compare file operations on clusterfs, a plain directory and pmxcfs: docs/clusterfs-posix.md
-	$(Q)STORAGED_BUILD=$(B) unshare -m /usr/bin/python3 tests/clusterfs/posix_table.py > docs/clusterfs-posix.md.new
-	$(Q)mv docs/clusterfs-posix.md.new docs/clusterfs-posix.md
+clusterfs-posix: $(B)/clusterfs ## compare file operations on clusterfs, a plain directory and pmxcfs: docs/reference/clusterfs-posix.md
+	$(Q)STORAGED_BUILD=$(B) unshare -m /usr/bin/python3 tests/clusterfs/posix_table.py > docs/reference/clusterfs-posix.md.new
+	$(Q)mv docs/reference/clusterfs-posix.md.new docs/reference/clusterfs-posix.md
 
 .PHONY: soak-clusterfs
 soak-clusterfs: all test-binaries ## the tests of the cluster file system at full counts

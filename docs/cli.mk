@@ -1,7 +1,7 @@
 # Manual page and completion of pvesm, with the commands that it lists itself; and how the tests of cli/ are linked.
 CLI_LIB_OBJ := $(filter-out $(B)/obj/cli/main.o,$(CLI_SRC:%.c=$(B)/obj/%.o))
 
-$(B)/obj/cli/codes.o: docs/codes.md
+$(B)/obj/cli/codes.o: docs/reference/codes.md
 
 $(B)/libcli.a: $(CLI_LIB_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^

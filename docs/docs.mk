@@ -1,5 +1,5 @@
 # The OpenAPI document (decision 0050), and the pages of the manual that the build completes.
-BUILT_PAGES := $(B)/docs/api.md $(B)/docs/internals/records.md
+BUILT_PAGES := $(B)/docs/reference/api.md $(B)/docs/dev/records.md
 
 all: $(B)/openapi.json $(B)/record-kinds $(BUILT_PAGES)
 
@@ -19,10 +19,10 @@ define write_page
 	$(Q)cmp -s $@ $(@:.stamp=.md) || cp $@ $(@:.stamp=.md)
 endef
 
-$(B)/docs/api.stamp: $(B)/openapi.json docs/api.md
+$(B)/docs/reference/api.stamp: $(B)/openapi.json docs/reference/api.md
 	$(call write_page,python3 -B tools/openapi/reference.py $^)
 
-$(B)/docs/internals/records.stamp: $(B)/record-kinds docs/internals/records.md tools/records-docs
+$(B)/docs/dev/records.stamp: $(B)/record-kinds docs/dev/records.md tools/records-docs
 	$(call write_page,tools/records-docs $(B))
 
 $(BUILT_PAGES): %.md: %.stamp ;

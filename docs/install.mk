@@ -11,6 +11,7 @@ unitdir ?= $(prefix)/lib/systemd/system
 mandir ?= $(prefix)/share/man
 # The example plugin is documentation, not a storage type to be offered.
 INSTALLED_PLUGINS = $(filter-out example,$(PLUGINS))
+DOC_FILES = $(shell find docs -name '*.md' -o -name '*.svg' -o -name '*.png')
 MAN7 = $(wildcard docs/man/*.7)
 MAN8 = $(wildcard docs/man/*.8)
 MAN5 = $(wildcard docs/man/*.5)
@@ -58,9 +59,6 @@ endif
 	$(foreach p,$(INSTALLED_PLUGINS),install -D -m 0644 plugins/$(p)/$(p).7 $(DESTDIR)$(mandir)/man7/storaged-$(p).7 &&) true
 	$(if $(MAN7),install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN7))
 	$(if $(MAN8),install -D -m 0644 -t $(DESTDIR)$(mandir)/man8 $(MAN8))
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/*.svg
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/web docs/web/*.png
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/reference docs/reference/*.md
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/internals docs/internals/*.md
+	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS
+	$(foreach p,$(DOC_FILES:docs/%=%),install -D -m 0644 docs/$(p) $(DESTDIR)$(prefix)/share/doc/storaged/$(p) &&) true
 	$(foreach p,$(BUILT_PAGES:$(B)/docs/%=%),install -m 0644 $(B)/docs/$(p) $(DESTDIR)$(prefix)/share/doc/storaged/$(p) &&) true

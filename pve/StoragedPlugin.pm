@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The plugin that makes Proxmox VE ask storaged. docs/internals/proxmox-plugin.md lists its modules.
+# The plugin that makes Proxmox VE ask storaged. docs/dev/proxmox-plugin.md lists its modules.
 #
 # Storages keep their type and id: the plugin puts a subclass in the place of each built-in type that storaged serves.
 # The subclass behaves like the original unless the storage is managed. It only translates calls; storaged decides who

@@ -1,4 +1,4 @@
-# The same checks on the other supported Debian release: 13, or 12 if this is 13 (docs/internals/debian.md).
+# The same checks on the other supported Debian release: 13, or 12 if this is 13 (docs/dev/debian.md).
 OTHER_DEBIAN := $(if $(filter 13%,$(shell cat /etc/debian_version 2>/dev/null)),12,13)
 export OTHER_DEBIAN
 

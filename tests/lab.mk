@@ -1,4 +1,4 @@
-# The lab's scenarios: clusters of real kernels on this machine (docs/internals/lab.md). Repetitions are scaled by
+# The lab's scenarios: clusters of real kernels on this machine (docs/dev/lab.md). Repetitions are scaled by
 # COUNT_SCALE: a tenth in check and check-lab, all of them in soak.
 LAB_JOBS ?= 2
 

@@ -1,10 +1,10 @@
-# The web interface (docs/web.md). Only `make web` needs Node.js and the network: the other targets take
+# The web interface (docs/howto/web.md). Only `make web` needs Node.js and the network: the other targets take
 # what it has built, or web/prebuilt, which the source tarball brings.
 WEB := build/web
 WEB_MODULES := web/node_modules/.installed
 WEB_TYPES := web/src/api/openapi.ts
 WEB_SOURCES := $(filter-out $(WEB_TYPES) %.test.ts,$(shell find web/src web/tools -type f)) \
-               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK) $(wildcard docs/*.md docs/reference/*.md docs/internals/*.md)
+               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK) $(wildcard docs/*.md docs/*/*.md)
 HAVE_NPM := $(shell command -v npm)
 
 .PHONY: web web-types web-prebuilt web-current install-web check-web

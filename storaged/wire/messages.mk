@@ -1,4 +1,4 @@
-# tools/messages reads the codes of messages from the sources (docs/internals/develop.md, "Messages").
+# tools/messages reads the codes of messages from the sources (docs/dev/develop.md, "Messages").
 MESSAGE_SOURCES := $(shell find storaged plugins -name '*.[ch]') storaged/wire/assembled-messages.txt tools/messages
 MESSAGE_LIST := $(GENERATED)/message-codes-list.c
 MESSAGE_BOOK := build/generated/message-book.json

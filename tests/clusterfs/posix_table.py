@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Writes docs/clusterfs-posix.md: the same script (posix.py) on clusterfs, a plain directory and, where there is one, pmxcfs.
+"""Writes docs/reference/clusterfs-posix.md: the same script (posix.py) on clusterfs, a plain directory and, where there is one, pmxcfs.
 
     posix_table.py          prints the document; make clusterfs-posix writes it
 """

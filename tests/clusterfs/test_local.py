@@ -96,7 +96,7 @@ class OneNode(unittest.TestCase):
             results = posix.run(l.mnt)
         wrong = [f"{text}: {r}, expected {want}" for text, r, want in results if r != want]
         assert not wrong, "\n".join(wrong)
-        rows = [line.split(" | ")[:2] for line in get(os.path.join(REPO, "docs/clusterfs-posix.md")).splitlines() if line.startswith("| ")]
+        rows = [line.split(" | ")[:2] for line in get(os.path.join(REPO, "docs/reference/clusterfs-posix.md")).splitlines() if line.startswith("| ")]
         told = [(text.removeprefix("| "), r.removesuffix(" |")) for text, r in rows[1:]]
         assert told == [(text, r) for text, r, _ in results], "make clusterfs-posix: the document is not up to date"
 

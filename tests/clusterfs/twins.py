@@ -2,7 +2,7 @@
 """The same random calls on two directories, one of them on clusterfs, and whether they give the same.
 
 Each call is made by the process itself, by another thread, by a thread that is gone when the next call comes, or by a child that
-inherited the descriptors. What is different on purpose (docs/clusterfs-posix.md) is not asked for, or stands here:
+inherited the descriptors. What is different on purpose (docs/reference/clusterfs-posix.md) is not asked for, or stands here:
 
 * Others see what was written when it is published: by fsync(), by the last close(), by each write with O_DSYNC. So a file that
   is open and was written is read through its descriptor only, and is opened once at a time.

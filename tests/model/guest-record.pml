@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A model for Spin of how two nodes publish and adopt a guest's definition (docs/decisions/0230).
+ * A model for Spin of how two nodes publish and adopt a guest's definition (docs/dev/decisions/0230).
  *
  * A definition is the set of the edits that it contains. An edit is acknowledged once it is published. The property is
  * that no guest starts on a definition that lacks an acknowledged edit. HA may take the guest from a node between any

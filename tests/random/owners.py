@@ -70,7 +70,7 @@ class Guest:
 
 
 class PlainGuest(Guest):
-    """As docs/qemu.md runs it, with a VMID.conf."""
+    """As docs/howto/qemu.md runs it, with a VMID.conf."""
 
     @property
     def id(self):

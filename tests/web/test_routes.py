@@ -25,7 +25,7 @@ WITHOUT_A_PAGE = {
         "POST /nodes/{}/qemu/{}/export"],
     "it follows the editing of a file by hand": [
         "POST /cluster/config/reload", "POST /nodes/{}/config/check", "POST /nodes/{}/monitor/check"],
-    "it overrides a safeguard or repairs a disaster, with docs/operate.md at hand": [
+    "it overrides a safeguard or repairs a disaster, with docs/howto/operate.md at hand": [
         "PUT /cluster/config/quorum", "POST /cluster/config-backup", "POST /cluster/config/certificates", "POST /cluster/vgs/{}/accept",
         f"POST {STORAGE}/share", f"POST {STORAGE}/unshare",
         f"POST {STORAGE}/finish-merge"],
@@ -33,7 +33,7 @@ WITHOUT_A_PAGE = {
         "DELETE /cluster/config/qdevice", "POST /cluster/vgs/{}/protect"],
     "the copy is there for clients of Proxmox VE; pages move and clone": [f"POST {STORAGE}/content/{{}}"],
     "its answer is for virsh, as storaged does not create guests": ["POST /nodes/{}/guests/disk-xml"],
-    "it is needed once, for a guest whose agent does harm, with docs/backup.md at hand": ["PUT /nodes/{}/qemu/{}/options"],
+    "it is needed once, for a guest whose agent does harm, with docs/howto/backup.md at hand": ["PUT /nodes/{}/qemu/{}/options"],
     "pages set the bandwidth limit when they start a task": ["PUT /nodes/{}/tasks/{}"],
 }
 

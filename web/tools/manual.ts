@@ -53,7 +53,7 @@ export const manual = (): Plugin => ({
     const readme = readFileSync('../README.md', 'utf8');
     const place = (file: string) => readme.indexOf(`(docs/${file})`, readme.indexOf('## Documentation'));
     const files = readdirSync(DOCS, { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.md') && dirname(file) !== 'decisions')
+      .filter((file) => file.endsWith('.md') && dirname(file) !== 'dev/decisions')
       .sort((a, b) => place(a) - place(b));
     const emit = (name: string, source: string) =>
       this.emitFile({ type: 'asset', fileName: `manual/${name}`, source });

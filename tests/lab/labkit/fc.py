@@ -121,7 +121,7 @@ def devices(name, places):
             "-drive", f"file={places.image}/root.img,format=raw,if=none,id=root,readonly=on,file.locking=off",
             "-device", "virtio-blk-pci,drive=root"]
     if name == ARRAY:
-        # Flushes end in the host's memory: an array that waits for a busy host's disk looks dead to the nodes (docs/internals/lab.md).
+        # Flushes end in the host's memory: an array that waits for a busy host's disk looks dead to the nodes (docs/dev/lab.md).
         argv += ["-drive", f"file={places.folder}/disk,format=raw,if=none,id=disk,discard=unmap,cache=unsafe",
                  "-device", "virtio-blk-pci,drive=disk"]
     for tag, path, options in (("share", places.share, ""), ("build", places.build, ",readonly=on")):
@@ -444,7 +444,7 @@ true"""
 def what_broke(lab, name):
     """
     What a machine's own kernel has broken of, as lines; none if it is whole. A machine that hangs is made to panic, so
-    that its console tells where it was (docs/internals/lab.md).
+    that its console tells where it was (docs/dev/lab.md).
     """
     m = machine(lab, name)
     if not os.path.exists(m.console):  # this lab does without it

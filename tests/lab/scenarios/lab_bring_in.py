@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""docs/guests.md, "Bring a libvirt host in": a host joins; its three running guests move to a LUN, and survive it."""
+"""docs/howto/guests.md, "Bring a libvirt host in": a host joins; its three running guests move to a LUN, and survive it."""
 import re
 import shutil
 import time

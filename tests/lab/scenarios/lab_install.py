@@ -70,7 +70,7 @@ class OneNode(InstallCase):
     def first_commands(self):
         install, use = blocks("Install", "README.md")
         after_the_build = install.split("cd build/deb\n")[1]
-        self.assertLessEqual(set(blocks("One node")[0].splitlines()), set((install + use).splitlines()))
+        self.assertLessEqual(set(blocks("One node", "docs/start/packages.md")[0].splitlines()), set((install + use).splitlines()))
         self.assertNotIn("qemu-utils", self.installed())
         self.sh(after_the_build.replace("pvesm user add", "echo long-enough | pvesm user add"))
         self.assertIn('"ticket"', self.sh("curl -sSfk -d username=admin@pve -d password=long-enough https://localhost:8006/api2/json/access/ticket"))
@@ -159,7 +159,7 @@ class OverMakeInstall(InstallCase):
         self.assertIn("lvm.so belongs to no package", systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm"))
         last = writer.end()
         self.assertEqual(self.data("version")["version"], debs.version())
-        self.sh(blocks("1. Install storaged and the hook")[1])
+        self.sh(blocks("1. Install storaged and the hook", "docs/start/libvirt.md")[1])
         self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
         hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
         self.assertIn("storaged: guest", self.refused(hook))
@@ -239,7 +239,7 @@ class BesideProxmox(InstallCase):
             self.stand_in(name, files, relations)
         self.sh("dpkg --install /share/*.deb")
         before = self.installed()
-        self.sh(blocks("1. Install storaged and the plugin")[0])
+        self.sh(blocks("1. Install storaged and the plugin", "docs/start/proxmox.md")[0])
         served = {t["type"] for t in self.data("schema")["types"] if t["plugin"]}
         self.assertLessEqual({"dir", "nfs", "lvm", "lvmthin", "rbd", "cephfs"}, served)
         self.sh("apt-get install -y ./storaged-clusterfs_*.deb; systemctl start clusterfs")
@@ -262,8 +262,8 @@ class ThreeNodes(InstallCase):
         cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
 
     def new_cluster(self):
-        install, _hook = blocks("1. Install storaged and the hook")
-        commands, check = blocks("2. Create the cluster")
+        install, _hook = blocks("1. Install storaged and the hook", "docs/start/libvirt.md")
+        commands, check = blocks("2. Create the cluster", "docs/start/libvirt.md")
         self.everywhere(install + "systemctl enable --now corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
         create, second, third = (line.split("#")[0] for line in commands.replace("10.0.0.", "10.77.1.").splitlines())
@@ -277,12 +277,13 @@ class ThreeNodes(InstallCase):
         self.sh(check)
 
     def nfs(self):
-        self.sh(blocks("An NFS export")[0].replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
+        (nfs,) = blocks("An NFS export", "docs/howto/storage.md")
+        self.sh(nfs.replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
         self.sh("pvesm alloc filer 100 '' 8G")  # these nodes have no libvirt guest to give a disk to
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
 
     def volume_group(self):
-        install, login, create = blocks("A volume group on a SAN")
+        install, login, create = blocks("A volume group on a SAN", "docs/howto/storage.md")
         self.everywhere("echo InitiatorName=$(iscsi-iname) > /etc/iscsi/initiatorname.iscsi\n"
                         "systemctl enable --now multipathd iscsid.socket open-iscsi")
         self.everywhere(install)

@@ -95,7 +95,7 @@ class State(SeparateWords, LabCase):
         self.assertIn("does not let it mount", self.must(2, "python3 -", stdin=TRIAL.encode(), timeout=PATIENCE))
 
     def test_4_a_separation_onto_nfs_4_2(self):
-        """The commands of docs/separate.md. Both storages are on a server that libnfs can't talk to."""
+        """The commands of docs/howto/separate.md. Both storages are on a server that libnfs can't talk to."""
         self.wait_unmounted()
         self.sh(1, "rpc.nfsd 0")
         self.serve("-N 3 -N 4.0 -N 4.1 -V 4.2")

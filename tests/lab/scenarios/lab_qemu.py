@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The commands of docs/qemu.md, on three nodes with an empty LUN. The guest counts on its disk, so a lost write shows."""
+"""The commands of docs/howto/qemu.md, on three nodes with an empty LUN. The guest counts on its disk, so a lost write shows."""
 import os
 import re
 
@@ -17,7 +17,7 @@ IN_THE_LAB = {"-accel kvm -m 1024": "-accel tcg,tb-size=16 -m 16 -name vm100 -pi
 
 
 def blocks():
-    with open(os.path.join(REPO, "docs/qemu.md"), encoding="utf-8") as f:
+    with open(os.path.join(REPO, "docs/howto/qemu.md"), encoding="utf-8") as f:
         text = f.read()
     for old, new in IN_THE_LAB.items():
         text = text.replace(old, new)

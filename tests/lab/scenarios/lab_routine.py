@@ -4,7 +4,7 @@
 
 Node 3 runs two guests under HA: a witness on a raw disk, and QEMU on a thin one. The guard has each node's only watchdog.
 The tests run in the order of their names. After one has failed, all nodes are switched off and on, so that the next has its own result.
-LOCKING=dlm or LOCKING=sanlock runs them with that lock manager, which fails some (docs/decisions/0079-no-lock-manager.md).
+LOCKING=dlm or LOCKING=sanlock runs them with that lock manager, which fails some (docs/dev/decisions/0079-no-lock-manager.md).
 QDEVICE=1 runs them on a cluster of nodes 2 and 3, for which node 1 is only the quorum device.
 """
 import contextlib

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Stories on Debian as it is shipped: a new site, the tutorial, upgrades, a restore, and leaving (docs/internals/lab.md)."""
+"""Stories on Debian as it is shipped: a new site, the tutorial, upgrades, a restore, and leaving (docs/dev/lab.md)."""
 import json
 import os
 import re
@@ -15,6 +15,7 @@ from tests.lib.project.manual import Manual
 from tests.lib.releases import debs
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "091cdfc917649a9d7cc800a62b03c9e0d0c14984", "0.6.0"
+PREVIOUS_PAGES = {"start/libvirt.md": "install.md", "howto/storage.md": "install.md", "howto/thin.md": "thin.md", "howto/guests.md": "guests.md"}
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 
@@ -22,28 +23,29 @@ class Steps(SiteCase):
     """What several stories do."""
 
     def install_packages(self):
-        for words in "./storaged-clusterfs_", "./storaged-libvirt_", "./storaged-iscsi_":
-            self.everywhere(self.manual.command("install.md", words))
+        for words in "./storaged-clusterfs_", "./storaged-libvirt_":
+            self.everywhere(self.manual.command("start/libvirt.md", words))
+        self.everywhere(self.manual.command("howto/storage.md", "./storaged-iscsi_"))
 
     def list_package_files(self, n):
         return self.sh(n, "apt list --installed 'storaged*' 2> /dev/null | sed -n 's,\\(.*\\)/.*,./\\1_*.deb,p' | xargs").strip()
 
     def create_cluster(self):
         self.sh(1, "chpasswd", f"root:{ROOT_PASSWORD}\n")
-        self.follow(1, "install.md", "pvecm create")
+        self.follow(1, "start/libvirt.md", "pvecm create")
         self.sh(1, cluster.SLOW_TOKEN)
 
     def join_two_nodes(self):
         for n in 2, 3:
-            self.follow(n, "install.md", f"--link0 10.0.0.{n}", f"{ROOT_PASSWORD}\nyes\n")
+            self.follow(n, "start/libvirt.md", f"--link0 10.0.0.{n}", f"{ROOT_PASSWORD}\nyes\n")
 
     def add_san_storage(self):
-        for command in self.manual.passage("install.md", "pvesm scan iscsi", "pvesm add lvm"):
+        for command in self.manual.passage("howto/storage.md", "pvesm scan iscsi", "pvesm add lvm"):
             self.sh(1, command, CHAP_SECRET + "\n")
 
     def create_guest(self):
-        self.follow(1, "thin.md", "--thin 1")
-        self.start_new_guest(self.manual.passage("guests.md", "virt-install", "virsh start"))
+        self.follow(1, "howto/thin.md", "--thin 1")
+        self.start_new_guest(self.manual.passage("howto/guests.md", "virt-install", "virsh start"))
 
     def start_new_guest(self, commands):
         """The last command starts the guest. Before that, its thin disk gets the witness in place of an operating system."""
@@ -68,34 +70,34 @@ class Steps(SiteCase):
         self.eventually(1, "pvesm doctor --all", 60)
 
     def take_snapshot(self):
-        self.follow(1, "snapshots.md", "guest snapshot add")
-        self.assertIn("monday", self.follow(1, "snapshots.md", "guest snapshot list"))
+        self.follow(1, "howto/snapshots.md", "guest snapshot add")
+        self.assertIn("monday", self.follow(1, "howto/snapshots.md", "guest snapshot list"))
         self.domain_writes(1)
 
     def restart_guest(self):
         self.sh(1, "pvesm guest stop web")  # it has no operating system that could shut down
-        self.follow(1, "guests.md", "guest start")
+        self.follow(1, "howto/guests.md", "guest start")
         self.domain_writes(1)
 
     def migrate_guest(self):
-        self.follow(1, "install.md", "guest migrate")
+        self.follow(1, "start/libvirt.md", "guest migrate")
         self.domain_writes(2)
 
     def prepare_watchdogs(self):
         self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
-        self.everywhere(self.manual.block("tutorial.md", "modprobe softdog") + "sync")
+        self.everywhere(self.manual.block("start/libvirt.md", "modprobe softdog") + "sync")
         self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
-        self.follow(1, "ha.md", "pvesm fencing set")
-        self.follow(1, "ha.md", "ha-manager add vm:web")
+        self.follow(1, "howto/ha.md", "pvesm fencing set")
+        self.follow(1, "howto/ha.md", "ha-manager add vm:web")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
 
     def find_guest(self):
         """Waits until HA has started the guest on n1 or n3, and returns that node."""
         self.eventually(1, "ha-manager status | grep 'vm:web (n[13], started)'", 600)
-        return 1 if "vm:web (n1" in self.follow(1, "ha.md", "ha-manager status") else 3
+        return 1 if "vm:web (n1" in self.follow(1, "howto/ha.md", "ha-manager status") else 3
 
     def failed_node_returns(self):
         self.fault("boot", 2)
@@ -123,7 +125,7 @@ class NewSite(Steps):
 
     def empty_two_nodes(self):
         n = self.find_guest()
-        self.sh(1, self.manual.command("ha.md", "ha-manager remove").replace("vm:db", "vm:web"))
+        self.sh(1, self.manual.command("howto/ha.md", "ha-manager remove").replace("vm:db", "vm:web"))
         self.sh(1, "pvesm fencing set --mode manual")
         if n != 1:
             self.sh(n, "pvesm guest migrate web n1 --online")
@@ -131,7 +133,7 @@ class NewSite(Steps):
 
     def remove_third_node(self):
         systemd.power_off(self.lab, 3)
-        self.follow(1, "cluster.md", "pvecm delnode n3")
+        self.follow(1, "howto/cluster.md", "pvecm delnode n3")
 
     def purge_of_a_member_is_refused(self):
         """Without n2's cluster file system, n1 would lose its quorum."""
@@ -140,8 +142,8 @@ class NewSite(Steps):
         self.assertIn("pvecm delnode", output)
 
     def remove_second_node(self):
-        self.sh(1, self.manual.command("cluster.md", "pvecm delnode n3").replace("n3", "n2"))
-        self.assertRegex(self.follow(1, "cluster.md", "pvecm status"), r"(?s)Expected votes: +1\n.*Quorate")
+        self.sh(1, self.manual.command("howto/cluster.md", "pvecm delnode n3").replace("n3", "n2"))
+        self.assertRegex(self.follow(1, "howto/cluster.md", "pvecm status"), r"(?s)Expected votes: +1\n.*Quorate")
 
     def purge_removed_nodes(self):
         def purge(n):
@@ -155,13 +157,13 @@ class NewSite(Steps):
 
     def last_node_works_alone(self):
         self.domain_writes(1)
-        self.follow(1, "snapshots.md", "guest snapshot remove")
+        self.follow(1, "howto/snapshots.md", "guest snapshot remove")
         self.restart_guest()
         self.doctor_finds_nothing()
 
 
 class Tutorial(Steps):
-    """Follows docs/tutorial.md on a new cluster. The guest keeps its CD drive, so that the image has to be ejected."""
+    """Follows docs/start/libvirt.md on a new cluster. The guest keeps its CD drive, so that the image has to be ejected."""
     VALUES = {example: value for example, value in SiteCase.VALUES.items() if "device=cdrom" not in example}
     DISKS = {"vda": VOLUME, "vdb": "ibm:vm-100-disk-1.qcow2"}
 
@@ -184,47 +186,47 @@ class Tutorial(Steps):
         self.assertRegex(self.sh(n, "virsh domblkinfo web vdb"), rf"Capacity: +{6 << 30}\n")
 
     def log_in_to_array(self):
-        for command in self.manual.passage("install.md", "pvesm scan iscsi", "pvesm add iscsi"):
+        for command in self.manual.passage("howto/storage.md", "pvesm scan iscsi", "pvesm add iscsi"):
             self.sh(1, command, CHAP_SECRET + "\n")
 
     def make_lun_a_storage(self):
-        self.assertIn(san.wwid(1), self.paste("tutorial.md", "pvesm lun scan"))
-        self.paste("tutorial.md", "pvesm vg add")
+        self.assertIn(san.wwid(1), self.paste("start/libvirt.md", "pvesm lun scan"))
+        self.paste("start/libvirt.md", "pvesm vg add")
 
     def create_guest(self):
         self.sh(1, "truncate -s 1M /srv/debian.iso")
-        self.tell("output", self.start_new_guest(self.manual.block("tutorial.md", "virt-install").splitlines()))
-        self.paste("tutorial.md", "virsh change-media")
-        self.assertIn("n1", self.paste("tutorial.md", "pvesm holders"))
+        self.tell("output", self.start_new_guest(self.manual.block("start/libvirt.md", "virt-install").splitlines()))
+        self.paste("start/libvirt.md", "virsh change-media")
+        self.assertIn("n1", self.paste("start/libvirt.md", "pvesm holders"))
 
     def add_second_disk(self):
-        self.paste("tutorial.md", "guest disk resize")
+        self.paste("start/libvirt.md", "guest disk resize")
         self.has_both_disks(1)
         status, output = self.attempt(3, f"pvesm activate {self.DISKS['vdb']}")
         self.assertNotEqual(status, 0, output)
         self.assertIn("n1", output)
 
     def back_up_guest(self):
-        backup = re.search(r"'(backups:backup/\S+)'", self.paste("tutorial.md", "guest backup"))[1]
+        backup = re.search(r"'(backups:backup/\S+)'", self.paste("start/libvirt.md", "guest backup"))[1]
         self.assertRegex(self.sh(1, f"pvesm guest verify {backup}"), "(?s)verified vda.*verified vdb")
         self.domain_writes(1)
 
     def migrate_guest(self):
-        self.paste("tutorial.md", "guest migrate")
+        self.paste("start/libvirt.md", "guest migrate")
         self.has_both_disks(2)
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
-        self.paste("tutorial.md", "ha-manager add")
+        self.paste("start/libvirt.md", "ha-manager add")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
         self.eventually(1, "ha-manager plan | grep 'Any one node may fail'", 60)
-        self.paste("tutorial.md", "ha-manager plan")
+        self.paste("start/libvirt.md", "ha-manager plan")
 
     def fail_over(self):
         self.fault("power-cut", 2)
         self.home = self.find_guest()
         self.has_both_disks(self.home)
-        self.assertRegex(self.paste("tutorial.md", "ha-manager status"), r"running .*vm-100-disk-0.*vm-100-disk-1")
+        self.assertRegex(self.paste("start/libvirt.md", "ha-manager status"), r"running .*vm-100-disk-0.*vm-100-disk-1")
 
     def remove_second_disk(self):
         """The guest is stopped first, since it has no operating system that could give a disk up."""
@@ -232,14 +234,14 @@ class Tutorial(Steps):
         self.sh(1, "ha-manager crm-command stop vm:web 0")
         self.eventually(1, f"ha-manager status | grep -F 'vm:web (n{self.home}, stopped)'")
         self.eventually(2, "! virsh dominfo web")  # its old definition would keep the volume
-        self.sh(2, self.manual.command("guests.md", "guest disk remove") + " --free")
+        self.sh(2, self.manual.command("howto/guests.md", "guest disk remove") + " --free")
         self.assertNotIn("vdb", self.sh(self.home, "virsh domblklist web"))
         self.assertEqual(re.findall(r"ibm:\S+", self.sh(self.home, "pvesm list ibm")), [VOLUME])
 
 
 class Upgrade(Steps):
     def test_from_the_previous_release(self):
-        self.manual, self.packages = Manual(PREVIOUS_COMMIT), systemd.share(self.lab, debs.last(), "previous")
+        self.manual, self.packages = Manual(PREVIOUS_COMMIT, PREVIOUS_PAGES), systemd.share(self.lab, debs.last(), "previous")
         self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.add_san_storage, self.create_guest)
         self.manual, self.packages = Manual(), "/share/current"
         self.play(self.upgrade_one_by_one, self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot,
@@ -330,7 +332,7 @@ class FromDebian12(Steps):
 
 
 class Leave(Steps):
-    """Follows docs/leave.md. The guest `web` has a thin disk with snapshots, `plain` a raw disk, and `copy` a linked clone."""
+    """Follows docs/howto/leave.md. The guest `web` has a thin disk with snapshots, `plain` a raw disk, and `copy` a linked clone."""
     UP = ("--systemd", "site", "--nodes", "2", *SiteCase.UP[4:])
     NODES = (1, 2)
     DOMAINS = ("web", "plain", "copy")
@@ -345,14 +347,14 @@ class Leave(Steps):
                   self.snapshots_are_unchanged)
 
     def run_block(self, n, words):
-        return self.sh(n, self.manual.block("leave.md", words))
+        return self.sh(n, self.manual.block("howto/leave.md", words))
 
     def guests_write(self):
         for name, n in self.HOMES.items():
             self.domain_writes(n, name)
 
     def join_second_node(self):
-        self.follow(2, "install.md", "--link0 10.0.0.2", f"{ROOT_PASSWORD}\nyes\n")
+        self.follow(2, "start/libvirt.md", "--link0 10.0.0.2", f"{ROOT_PASSWORD}\nyes\n")
 
     def create_disks(self):
         self.sh(1, "pvesm set ibm --thin 1 --thin-step 32")
@@ -380,7 +382,7 @@ class Leave(Steps):
         self.assertEqual(len(set(self.checksums)), 2)
 
     def removal_is_refused(self):
-        status, output = self.attempt(1, self.manual.command("leave.md", "purge -y storaged-lvm"))
+        status, output = self.attempt(1, self.manual.command("howto/leave.md", "purge -y storaged-lvm"))
         self.assertNotEqual(status, 0, output)
         self.assertRegex(output, f"(?s)guests of this node have thin disks.*web +{VOLUME}")
         self.assertRegex(self.sh(1, "dpkg-query -W -f '${Status}' storaged-lvm"), "ok installed$")
@@ -392,40 +394,40 @@ class Leave(Steps):
         self.eventually(1, f"pvesm thin-disk list | grep {VOLUME}")
 
     def make_disks_independent(self):
-        check = self.manual.command("leave.md", "--dry-run")
+        check = self.manual.command("howto/leave.md", "--dry-run")
         status, plan = self.attempt(1, check)
         self.assertEqual(status, 1, plan)
-        self.follow(1, "leave.md", "--thin 0")
+        self.follow(1, "howto/leave.md", "--thin 0")
         for words in "pvesm move", "pvesm copy":
-            self.assertIn(self.manual.command("leave.md", words), plan)
-            self.follow(1, "leave.md", words)
+            self.assertIn(self.manual.command("howto/leave.md", words), plan)
+            self.follow(1, "howto/leave.md", words)
         self.sh(2, check)
-        self.sh(2, self.manual.block("leave.md", "pvesm inflate ibm\n"))
+        self.sh(2, self.manual.block("howto/leave.md", "pvesm inflate ibm\n"))
         self.guests_write()
 
     def end_what_needs_storaged(self):
-        self.sh(1, self.manual.quoted("leave.md", "pvesm fencing set"))
-        self.assertEqual(self.sh(1, self.manual.quoted("leave.md", "pvesm work list") + " --output-format json"), "[]")
-        self.follow(1, "leave.md", "vg protect")
+        self.sh(1, self.manual.quoted("howto/leave.md", "pvesm fencing set"))
+        self.assertEqual(self.sh(1, self.manual.quoted("howto/leave.md", "pvesm work list") + " --output-format json"), "[]")
+        self.follow(1, "howto/leave.md", "vg protect")
 
     def purge_all_nodes(self):
-        self.follow(1, "leave.md", "cp -r /etc/pve")
+        self.follow(1, "howto/leave.md", "cp -r /etc/pve")
         for words in "purge -y storaged-lvm", "systemctl disable", "?source-package":
-            self.everywhere(self.manual.command("leave.md", words))
+            self.everywhere(self.manual.command("howto/leave.md", words))
         self.everywhere("test ! -e /usr/sbin/storaged; test ! -e /etc/libvirt/hooks/qemu.d/storaged; ! pgrep -x storaged")
         self.sh(1, "grep 'lvm: ibm' /root/storaged-configuration/storage.cfg")
         self.guests_write()
 
     def prepare_next_boot(self):
         self.VALUES = {r"iqn\.\S+": san.TARGET}
-        self.everywhere(self.manual.block("leave.md", "iscsiadm"))
+        self.everywhere(self.manual.block("howto/leave.md", "iscsiadm"))
         self.run_block(1, "--setautoactivation")
         self.run_block(1, "virsh dumpxml")
 
     def remove_reservation_keys(self):
         path = "/dev/" + self.sh(1, f"ls /sys/block/$(basename $(realpath /dev/mapper/{san.wwid(1)}))/slaves").split()[0]
         self.assertIn("registered reservation keys follow", self.sh(1, f"sg_persist --read-keys {path}"))
-        self.sh(1, self.manual.block("leave.md", "sg_persist").replace("/dev/sdb", path))
+        self.sh(1, self.manual.block("howto/leave.md", "sg_persist").replace("/dev/sdb", path))
         self.assertIn("NO registered reservation keys", self.sh(1, f"sg_persist --read-keys {path}"))
 
     def guests_never_stopped(self):
@@ -447,7 +449,7 @@ class Leave(Steps):
 
 
 class Restore(Steps):
-    """Follows docs/backup.md on one node. The guest has a thin disk with a snapshot, and the backups go to a directory."""
+    """Follows docs/howto/backup.md on one node. The guest has a thin disk with a snapshot, and the backups go to a directory."""
     UP = ("--systemd", "site", "--nodes", "1", *SiteCase.UP[4:])
     NODES = (1,)
 
@@ -462,7 +464,7 @@ class Restore(Steps):
     def back_up_guest(self):
         self.sh(1, "pvesm add dir nas --path /srv/nas --content backup")
         before = self.last_copy().acknowledged
-        backup = re.search(r"'(nas:backup/\S+)'", self.follow(1, "backup.md", "guest backup"))[1]
+        backup = re.search(r"'(nas:backup/\S+)'", self.follow(1, "howto/backup.md", "guest backup"))[1]
         self.VALUES = self.VALUES | {r"nas:backup/\S+": backup}
         after = self.last_copy().acknowledged
         self.sh(1, "qemu-img dd -f qcow2 bs=512 count=2 if=$(echo /srv/nas/dump/*.vda.qcow2) of=/run/saved")
@@ -472,24 +474,24 @@ class Restore(Steps):
         self.domain_writes(1)
 
     def verify_backup(self):
-        self.assertIn("verified vda", self.follow(1, "backup.md", "guest verify"))
+        self.assertIn("verified vda", self.follow(1, "howto/backup.md", "guest verify"))
 
     def lose_guest(self):
         self.sh(1, f"pvesm guest stop web; pvesm guest snapshot remove web monday; virsh undefine web; pvesm free {VOLUME}")
         self.last_copy().acknowledged = self.saved  # the later numbers are lost with the disk
 
     def restore_guest(self):
-        self.follow(1, "backup.md", "guest restore")
-        self.follow(1, "guests.md", "guest start")
+        self.follow(1, "howto/backup.md", "guest restore")
+        self.follow(1, "howto/guests.md", "guest start")
         self.domain_writes(1)
         self.assertEqual([copy.found for copy in self.witness.of("web")], [0, self.saved])
 
     def back_up_on_a_schedule(self):
         """Without any backup, the new job begins at once."""
         self.sh(1, "pvesm free nas:backup/BACKUP")
-        self.follow(1, "backup.md", "backup-job add")
+        self.follow(1, "howto/backup.md", "backup-job add")
         self.eventually(1, "pvesm list nas | grep backup-web")
-        self.follow(1, "backup.md", "backup-job check")
+        self.follow(1, "howto/backup.md", "backup-job check")
         self.domain_writes(1)
 
 

@@ -8,21 +8,21 @@ from tests.lib.base.harness import REPO, run
 CODE = re.compile(r"^ *```\w*\n(.*?)^ *```|^ {4}((?:[^\n]*\\\n)*[^\n]*)", re.M | re.S)
 
 
-def blocks(section, page="docs/install.md"):
+def blocks(section, page):
     """The code blocks of a section, up to the next heading of any level."""
     text = Path(REPO, page).read_text("utf-8").split(f"## {section}\n")[1].split("\n##")[0]
     return re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
 
 
 class Manual:
-    """The pages in docs/ of this checkout, or of a commit."""
+    """The pages in docs/ of this checkout, or of a commit. `moved` maps today's names of pages to their names in that commit."""
 
-    def __init__(self, commit=None):
-        self.commit = commit
+    def __init__(self, commit=None, moved=None):
+        self.commit, self.moved = commit, moved or {}
 
     def read(self, page):
         if self.commit:
-            return run("git", "show", f"{self.commit}:docs/{page}", cwd=REPO).out
+            return run("git", "show", f"{self.commit}:docs/{self.moved.get(page, page)}", cwd=REPO).out
         return Path(REPO, "docs", page).read_text("utf-8")
 
     def quoted(self, page, beginning):

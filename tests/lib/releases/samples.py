@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Starts a daemon on a sample of the state that an earlier release has stored (docs/internals/records.md).
+"""Starts a daemon on a sample of the state that an earlier release has stored (docs/dev/records.md).
 
 A sample is a folder. Its file `root` names the node's root, and has the time of the sample. The node's files and storages are below
 var/tmp/storaged-samples, and are put back at that path, because records name paths.

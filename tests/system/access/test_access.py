@@ -174,7 +174,7 @@ class Objects(AccessTest):
 
     def test_examples_of_the_manual(self):
         self.d.add_dir("fast")
-        with open(os.path.join(REPO, "docs/access.md"), encoding="utf-8") as f:
+        with open(os.path.join(REPO, "docs/howto/access.md"), encoding="utf-8") as f:
             script = "".join(re.findall(r"^```sh\n(.*?)^```", f.read(), re.M | re.S))
         run("sh", "-ec", script, env=dict(self.d.env, PATH=f"{BUILD}:{os.environ['PATH']}"), stdin=PASSWORD.encode())
         self.assertIn("Datastore.Allocate", Https(self.d).login("ann@pve", PASSWORD)["cap"]["storage"])

@@ -32,7 +32,7 @@ class Messages(DaemonTest):
                  r'\[VOLUME_\w+\] = \{ "\w+", "(\w+)"', r'"(auth-realm[\w-]+)"')
         types = {name for form in forms for name in re.findall(form, code)}
         # The job of a route is a task if the route answers with a UPID. Its description finds the route in the manual.
-        with_upid = re.findall(r"^### .*\n(.*)\n(?:.+\n)*?Answer: .*\[Upid\]", Path(BUILD, "docs/api.md").read_text("utf-8"), re.M)
+        with_upid = re.findall(r"^### .*\n(.*)\n(?:.+\n)*?Answer: .*\[Upid\]", Path(BUILD, "docs/reference/api.md").read_text("utf-8"), re.M)
         rows = re.findall(r'"([^"\n]+)",\s*\.job = \{ "([\w-]+)"', code)
         types |= {name for text, name in rows if any(description.endswith(text) for description in with_upid)}
         self.assertGreater(len(types), 50)

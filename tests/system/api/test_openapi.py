@@ -32,7 +32,7 @@ class Document(DaemonTest):
         self.assertEqual(set(openapi.routes()), set(notation.read(ANSWERS).routes), "the route tables, and the *.answers files")
 
     def test_the_built_manual_has_every_route(self):
-        page = pathlib.Path(BUILD, "docs/api.md").read_text(encoding="utf-8")
+        page = pathlib.Path(BUILD, "docs/reference/api.md").read_text(encoding="utf-8")
         self.assertCountEqual(re.findall(r"^### `(\w+) (.+)`$", page, re.M), list(openapi.routes()))
 
     def test_it_needs_no_daemon(self):

@@ -476,7 +476,7 @@ class Pools(Admin):
 
 
 class Look(Admin):
-    """What Proxmox VE's API only reads: docs/ceph-api.md, path by path."""
+    """What Proxmox VE's API only reads: docs/reference/ceph-api.md, path by path."""
     CEPH = {"mds": 1}
 
     def tearDown(self):

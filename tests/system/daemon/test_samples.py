@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Today's daemon understands every kind of record that an earlier release could write (docs/internals/records.md)."""
+"""Today's daemon understands every kind of record that an earlier release could write (docs/dev/records.md)."""
 import contextlib
 import json
 import os

@@ -11,7 +11,7 @@ from tests.lib.api import openapi
 from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
 from tests.lib.ha.hacase import PATIENCE, HaCase
 
-PAGES = "".join(Path(REPO, "docs", page).read_text(encoding="utf-8") for page in ("ha.md", "ha-outage.md", "reference/ha.md"))
+PAGES = "".join(Path(REPO, "docs", page).read_text(encoding="utf-8") for page in ("howto/ha.md", "ha-outage.md", "reference/ha.md"))
 LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGES, re.M)}
 
 

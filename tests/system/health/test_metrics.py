@@ -179,7 +179,7 @@ class Metrics(DaemonTest):
     @needs_program("prometheus")
     def test_prometheus_scrapes_with_the_example_of_the_manual(self):
         client = Https(self.d)
-        config = re.search(r"```yaml\n(.*?)```", read("docs/monitoring.md"), re.S)[1]
+        config = re.search(r"```yaml\n(.*?)```", read("docs/howto/monitoring.md"), re.S)[1]
         config = re.sub(r"targets: .*", f'targets: ["127.0.0.1:{client.port}"]', config)
         config = config.replace("prometheus@pve!scrape=SECRET", grant(self.root, {"/": "PVEAuditor"}))
         replace(self.tmp + "/prometheus.yml", config + "global: {scrape_interval: 2s}\n")

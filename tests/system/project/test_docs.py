@@ -10,7 +10,7 @@ from tests.lib.base.harness import REPO, main
 
 MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
 READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}
-ARCHITECTURE = "docs/internals/architecture.md"
+ARCHITECTURE = "docs/dev/architecture.md"
 PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", *READMES.values(), *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
 TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
 TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
@@ -45,7 +45,7 @@ def absent_sources(folder, text):
 
 class Docs(unittest.TestCase):
     def test_promises_name_tests_that_exist(self):
-        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/internals/promises.md"))
+        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/dev/promises.md"))
         self.assertGreater(len(named), 200)
         absent = []
         for path, *words in map(str.split, named):
@@ -100,20 +100,20 @@ class Docs(unittest.TestCase):
             self.assertEqual(absent_sources(os.path.dirname(page), files), [], page)
 
     def test_every_page_is_in_the_readme(self):
-        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(internals/|reference/)?[^/]+", page)
+        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(\w+/)?[^/]+", page)
                           and f"({page}" not in read("README.md")], [])
 
     def test_every_decision_has_its_own_number_and_is_in_the_index(self):
-        pages = [page for page in PAGES if page.startswith("docs/decisions/0")]
+        pages = [page for page in PAGES if page.startswith("docs/dev/decisions/0")]
         numbers = [os.path.basename(page)[:4] for page in pages]
         self.assertEqual(len(numbers), len(set(numbers)))
         for page, number in zip(pages, numbers):
             title = read(page).partition("\n")[0].removeprefix(f"# {number} ")
-            self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/decisions/README.md"), page)
+            self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/dev/decisions/README.md"), page)
 
     def test_old_releases_are_named_only_in_the_upgrade_page(self):
-        allowed = ("docs/upgrade-older.md", "docs/decisions/", "docs/api.md",
-                   "docs/internals/records.md", "docs/internals/develop.md", "docs/internals/promises.md")
+        allowed = ("docs/upgrade-older.md", "docs/dev/decisions/", "docs/reference/api.md",
+                   "docs/dev/records.md", "docs/dev/develop.md", "docs/dev/promises.md")
         pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
         self.assertEqual([page for page in pages if not page.startswith(allowed) and old.search(read(page))], [])

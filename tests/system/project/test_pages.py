@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""docs/codes.md lists every code of `pvesm doctor`, `health` and `ceph health`; the commands of operate.md and develop.md work."""
+"""docs/reference/codes.md lists every code of `pvesm doctor`, `health` and `ceph health`; the commands of operate.md and develop.md work."""
 import glob
 import os
 import re
@@ -12,7 +12,7 @@ from tests.lib.base.harness import REPO, main, run, wait_until
 from tests.lib.cluster.clusterfs import ClusterfsTest, clusterfs_is_possible
 from tests.lib.guests.qemuguest import QemuGuest, write_conf
 
-PAGE = "docs/codes.md"
+PAGE = "docs/reference/codes.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
 NOT_CODES = set("""DELETE GET HEALTH_WARN KDMV KMGT LABEL LABELONE MOUNT NFS PATH_ PATH_FAILED PATH_REINSTATED POST PTTYPE PUT RUNNING STREAM TYPE
                    NFS3ERR_JUKEBOX NFS4ERR_DELAY UNMAP WRITE
@@ -66,7 +66,7 @@ class Codes(unittest.TestCase):
 
 class Example(unittest.TestCase):
     def test_example_of_a_test_passes(self):
-        text = re.search(r"^```python\n(.*?)^```", read("docs/internals/develop.md"), re.M | re.S).group(1)
+        text = re.search(r"^```python\n(.*?)^```", read("docs/dev/develop.md"), re.M | re.S).group(1)
         self.assertIn("1 passed, 0 failed", run(sys.executable, "-c", text, cwd=f"{REPO}/tests/system/volume").out)
 
 
@@ -76,7 +76,7 @@ class Backup(ClusterfsTest):
 
     def as_printed(self, pattern, node):
         """Runs the command of the page that matches, on this node."""
-        line = re.search(rf"^pvesm (config {pattern}.*)$", read("docs/operate.md"), re.M).group(1).partition("#")[0]
+        line = re.search(rf"^pvesm (config {pattern}.*)$", read("docs/howto/operate.md"), re.M).group(1).partition("#")[0]
         node.d.pvesm(*line.replace("/root/", self.tmp + "/").replace("$(date +%F)", "2026-12-20").split())
 
     def lose_all_databases(self):

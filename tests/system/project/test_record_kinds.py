@@ -16,7 +16,7 @@ class RecordKinds(unittest.TestCase):
         self.assertEqual([kind.path for kind in all_kinds() if version(kind.since) > (0, 4, 0) and not kind.decision], [])
 
     def test_the_built_manual_has_every_kind(self):
-        page = Path(BUILD, "docs/internals/records.md").read_text(encoding="utf-8")
+        page = Path(BUILD, "docs/dev/records.md").read_text(encoding="utf-8")
         self.assertEqual([kind.path for kind in all_kinds() if f"| {kind.about}" not in page], [])
 
 

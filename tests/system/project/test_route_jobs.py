@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A route that waits has `.job` in its row, and starts no job by itself (docs/internals/develop.md, "Jobs")."""
+"""A route that waits has `.job` in its row, and starts no job by itself (docs/dev/develop.md, "Jobs")."""
 import re
 import unittest
 from pathlib import Path

@@ -5,7 +5,7 @@ import { t } from './texts';
 
 /** The version, and the way to the manual. */
 export function About() {
-  const { manual = 'web.html' } = useCurrentPage();
+  const { manual = 'howto/web.html' } = useCurrentPage();
   const { data } = useApi<Answer<'/version'>>('/version', undefined, { staleTime: Infinity });
   return (
     <div className="colophon">

@@ -25,7 +25,7 @@ export interface Page {
   isInUserMenu?: boolean;
   /** Without this privilege on `/`, the user sees one sentence in place of the view. */
   privilege?: string;
-  /** What "Help for this page" opens. The default is web.html. */
+  /** What "Help for this page" opens. The default is howto/web.html. */
   manual?: string | ((params: Record<string, string | undefined>) => string | undefined);
 }
 

@@ -7,5 +7,5 @@ export const backupPage = {
   label: translated(['Guest backups', 'Gast-Sicherungen', '客户机备份', 'Резервні копії машин']),
   sidebar: { position: 45 },
   privilege: 'Sys.Audit',
-  manual: 'backup.html',
+  manual: 'howto/backup.html',
 } satisfies Page;

@@ -6,11 +6,11 @@ export const cephPage: Page = {
   View: lazyView(() => import('./ceph'), 'CephPage'),
   label: () => 'Ceph',
   sidebar: { position: 30, useAttention: countOf('/ceph') },
-  manual: 'web.html#ceph',
+  manual: 'howto/web.html#ceph',
 };
 
 export const poolsPage: Page = {
   address: '/ceph/pools',
   View: lazyView(() => import('./pools'), 'PoolsPage'),
-  manual: 'web.html#ceph',
+  manual: 'howto/web.html#ceph',
 };

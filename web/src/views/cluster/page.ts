@@ -3,9 +3,9 @@ import { word } from '../../i18n/words';
 import { countOf } from '../problems/use-troubles';
 
 const MANUAL_OF_TAB = new Map([
-  ['certificates', 'https.html#certificates'],
-  ['members', 'cluster.html'],
-  ['links', 'cluster.html'],
+  ['certificates', 'reference/https.html#certificates'],
+  ['members', 'howto/cluster.html'],
+  ['links', 'howto/cluster.html'],
 ]);
 
 export const clusterPage: Page = {
@@ -14,5 +14,5 @@ export const clusterPage: Page = {
   label: () => word('cluster'),
   sidebar: { position: 70, useAttention: countOf('/cluster') },
   privilege: 'Sys.Audit',
-  manual: ({ tab }) => (tab ? MANUAL_OF_TAB.get(tab) : 'operate.html'),
+  manual: ({ tab }) => (tab ? MANUAL_OF_TAB.get(tab) : 'howto/operate.html'),
 };

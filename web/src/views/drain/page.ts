@@ -3,5 +3,5 @@ import { lazyView, type Page } from '../../frame/page';
 export const drainPage: Page = {
   address: '/storage/:id/drain',
   View: lazyView(() => import('./drain'), 'DrainPage'),
-  manual: 'drain.html',
+  manual: 'howto/drain.html',
 };

@@ -6,11 +6,11 @@ export const guestsPage = {
   View: lazyView(() => import('./guests'), 'GuestsPage'),
   label: translated(['Guests', 'Gäste', '客户机', 'Гостьові машини']),
   sidebar: { position: 40 },
-  manual: 'guests.html',
+  manual: 'howto/guests.html',
 } satisfies Page;
 
 export const guestPage = {
   address: '/guests/:id',
   View: lazyView(() => import('./guest'), 'GuestPage'),
-  manual: 'web.html#guests',
+  manual: 'howto/web.html#guests',
 } satisfies Page;

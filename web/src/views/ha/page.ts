@@ -8,5 +8,5 @@ export const haPage = {
   label: translated(['High availability', 'Hochverfügbarkeit', '高可用', 'Висока доступність']),
   sidebar: { position: 50, useAttention: countOf('/ha') },
   privilege: 'Sys.Audit',
-  manual: 'ha.html',
+  manual: 'howto/ha.html',
 } satisfies Page;

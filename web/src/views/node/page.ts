@@ -3,5 +3,5 @@ import { lazyView, type Page } from '../../frame/page';
 export const nodePage: Page = {
   address: '/nodes/:node',
   View: lazyView(() => import('./node'), 'NodePage'),
-  manual: 'operate.html',
+  manual: 'howto/operate.html',
 };

@@ -7,5 +7,5 @@ export const notificationsPage = {
   label: translated(['Notifications', 'Benachrichtigungen', '通知', 'Сповіщення']),
   sidebar: { position: 90 },
   privilege: 'Sys.Modify',
-  manual: 'monitoring.html#alarms',
+  manual: 'howto/monitoring.html#alarms',
 } satisfies Page;

@@ -7,23 +7,23 @@ export const sanPage: Page = {
   label: () => 'SAN',
   sidebar: { position: 20, useAttention: countOf('/san') },
   privilege: 'Sys.Audit',
-  manual: 'web.html#san',
+  manual: 'howto/web.html#san',
 };
 
 export const portsPage: Page = {
   address: '/san/ports',
   View: lazyView(() => import('./ports'), 'PortsPage'),
-  manual: 'web.html#san',
+  manual: 'howto/web.html#san',
 };
 
 export const groupsPage: Page = {
   address: '/san/groups',
   View: lazyView(() => import('./groups'), 'GroupsPage'),
-  manual: 'web.html#san',
+  manual: 'howto/web.html#san',
 };
 
 export const lunPage: Page = {
   address: '/san/:wwid',
   View: lazyView(() => import('./lun'), 'LunPage'),
-  manual: 'web.html#san',
+  manual: 'howto/web.html#san',
 };

@@ -3,5 +3,5 @@ import { lazyView, type Page } from '../../frame/page';
 export const separatePage: Page = {
   address: '/cluster/separate/:node',
   View: lazyView(() => import('./separate'), 'SeparatePage'),
-  manual: 'separate.html',
+  manual: 'howto/separate.html',
 };

@@ -1,4 +1,4 @@
-// Thin disks on LVM: docs/thin.md.
+// Thin disks on LVM: docs/howto/thin.md.
 import { useQuery } from '@tanstack/react-query';
 import { request } from '../../api';
 import type { Volume } from '../../api/types';
