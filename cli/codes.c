@@ -37,7 +37,8 @@ static int add_cell(StrList *cells, const char *begin, const char *end)
         }
         if (strbuf_error(&text) < 0)
                 return -ENOMEM;
-        return strlist_adds(cells, text.data ?: "");
+        strlist_append(cells, text.data ?: "");
+        return 0;
 }
 
 static int split_row(const char *row, StrList *cells)
@@ -52,9 +53,8 @@ static int split_row(const char *row, StrList *cells)
 
 int code_explain(const char *code, StrList *ret)
 {
-        AUTO(freep) char *quoted = NULL;
+        AUTO(freep) char *quoted = xasprintf("`%s`", code);
 
-        quoted = xasprintf("`%s`", code);
         for (const char *row = codes_page; (row = strstr(row, "\n| `")); row++) {
                 const char *names = row + 2;
 
@@ -64,5 +64,6 @@ int code_explain(const char *code, StrList *ret)
         if (!strstr(strstr(codes_page, GOOD_CODES_HEADING) ?: "", quoted))
                 return -ENOENT;
         strlist_append(ret, quoted);
-        return strlist_adds(ret, "A check was made and found nothing.");
+        strlist_append(ret, "A check was made and found nothing.");
+        return 0;
 }

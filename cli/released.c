@@ -43,7 +43,7 @@ static char *find_only_match(const ReleasedCommand *old, const char *abbreviatio
                         return NULL;
                 match = *option;
         }
-        return match ? xstrdup(match) : NULL;
+        return xstrdup(match);
 }
 
 char *released_expand_option(const Verb *verb, const char *abbreviation, size_t len)

@@ -74,8 +74,7 @@ static Param combine_param(Combined *c, const char *name)
 static void append_param(Combined *c, Param p)
 {
         p.flags &= (uint8_t) ~PARAM_ALSO_OPTION;
-        if (VEC_PUSH(&c->params, p) < 0)
-                abort();
+        VEC_APPEND(&c->params, p);
 }
 
 static void add_arguments(Combined *c)

@@ -4,6 +4,7 @@
 
 #include <time.h>
 
+#include "base/alloc.h"
 #include "cli/run.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
@@ -19,10 +20,9 @@ int run_acl_delete(Cli *c)
 
 int run_token_permissions(Cli *c)
 {
-        AUTO(freep) char *id = NULL;
+        AUTO(freep) char *id = xasprintf("%s!%s", args_get(&c->args, "userid"), args_get(&c->args, "tokenid"));
 
-        if (str_printf(&id, "%s!%s", args_get(&c->args, "userid"), args_get(&c->args, "tokenid")) < 0 ||
-            args_set(&c->args, "userid", id, NULL) < 0)
+        if (args_set(&c->args, "userid", id, NULL) < 0)
                 return cli_oom();
         return run_warned(c);
 }
@@ -125,33 +125,29 @@ void show_resource_pools(Cli *c, json_object *data)
         table(columns, N(columns), data);
 }
 
-static int add_privileges(json_object *rows, const char *path, json_object *privileges)
+static void add_privileges(json_object *rows, const char *path, json_object *privileges)
 {
         if (!json_object_is_type(privileges, json_type_object))
-                return 0;
+                return;
         json_object_object_foreach (privileges, name, propagates) {
-                AUTO_JSON *row = json_object_new_object();
+                AUTO_JSON *row = json_empty_object();
 
                 JSON_SET(row, J_STRING("path", path), J_STRING("name", name));
-                if (json_add(row, "propagate", json_object_get(propagates)) < 0 || json_push(rows, TAKE(row)) < 0)
-                        return -ENOMEM;
+                json_set_or_null(row, "propagate", json_object_get(propagates));
+                json_array_append(rows, TAKE(row));
         }
-        return 0;
 }
 
 void show_permissions(Cli *c, json_object *data)
 {
         static const Column columns[] = { COLUMN("Path", "path"), COLUMN("Privilege", "name"),
                                           COLUMN("Propagate", "propagate") };
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         (void) c;
         if (!json_object_is_type(data, json_type_object))
                 return;
         json_object_object_foreach (data, path, privileges)
-                if (add_privileges(rows, path, privileges) < 0) {
-                        (void) cli_oom();
-                        return;
-                }
+                add_privileges(rows, path, privileges);
         table(columns, N(columns), rows);
 }

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <sys/wait.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/shell.h"
 #include "cli/output-file.h"
@@ -209,9 +210,9 @@ int run_updatecerts(Cli *c)
 int run_keygen(Cli *c)
 {
         const char *path = args_get(&c->args, "filename");
-        AUTO(freep) char *copy = strdup(path);
+        AUTO(freep) char *copy = xstrdup(path);
         uint8_t key[KEY_SIZE];
-        int r = copy ? fs_mkdir_p(dirname(copy), 0755) : -ENOMEM;
+        int r = fs_mkdir_p(dirname(copy), 0755);
 
         if (r >= 0 && getentropy(key, sizeof(key)) < 0)
                 r = -errno;

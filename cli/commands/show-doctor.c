@@ -5,6 +5,7 @@
 
 #include "base/macro.h"
 #include "cli/commands/show-cluster.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define GUESTS_SHOWN 20
@@ -97,13 +98,13 @@ static json_object *find_cause(json_object *rows, json_object *finding)
  */
 static json_object *list_guests(json_object *rows, json_object *finding)
 {
-        json_object *guests = json_object_new_array();
+        json_object *guests = json_array();
 
         JSON_EACH (row, rows)
                 if (json_get(finding, "member") ? row == finding : is_same(row, finding))
                         JSON_EACH (guest, json_get(row, "affects"))
                                 /* If memory is short, the problem is shown without this guest. */
-                                (void) json_push(guests, json_object_get(guest));
+                                json_array_append(guests, json_object_get(guest));
         return guests;
 }
 

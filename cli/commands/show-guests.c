@@ -39,7 +39,7 @@ void show_guests(Cli *c, json_object *data)
                         strbuf_addf(&b, "%s%s", k > 0 ? ", " : "", json_object_get_string(json_get_row(volumes, k)));
                 if (json_get_string(row, "problem"))
                         strbuf_addf(&b, " (%s)", json_get_string(row, "problem"));
-                (void) json_add_string(row, "volumes", b.data ?: "-");
+                JSON_SET(row, J_STRING("volumes", b.data ?: "-"));
         }
         output_array(columns + first, ELEMENTSOF(columns) - first, data);
 }
@@ -152,15 +152,15 @@ void show_guest(Cli *c, json_object *data)
                 { .title = "Format", .key = "format", .fits_title = true },
                 { .title = "Volume", .cell = cell_disk_source },
         };
-        AUTO_JSON *summary = json_object_new_object();
+        AUTO_JSON *summary = json_empty_object();
         char buf[OUTPUT_CELL_SIZE];
 
         (void) c;
-        if (json_copy_members(summary, data, keys) < 0 ||
-            json_add_string(summary, "state", cell_state(data, buf)) < 0) {
+        if (json_copy_members(summary, data, keys) < 0) {
                 (void) cli_oom();
                 return;
         }
+        JSON_SET(summary, J_STRING("state", cell_state(data, buf)));
         (void) output_object(stdout, summary);
         (void) putchar('\n');
         output_array(columns, ELEMENTSOF(columns), json_get(data, "disks"));
@@ -220,7 +220,8 @@ static int show_stranded(Cli *c, json_object *guest)
 
         output_text(stderr, note);
         (void) fputc('\n', stderr);
-        return json_add_string(guest, "state", "unknown") < 0 ? cli_oom() : cli_show(c, guest);
+        JSON_SET(guest, J_STRING("state", "unknown"));
+        return cli_show(c, guest);
 }
 
 int run_guest_show(Cli *c)

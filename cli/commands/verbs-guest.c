@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands for guests and their disks. */
+#include "base/alloc.h"
 #include "cli/commands/show-guests.h"
 #include "cli/follow.h"
 #include "cli/output.h"
@@ -54,10 +55,10 @@ static void show_migration_check(Cli *c, json_object *data)
 
         (void) c;
         output_array(columns, sizeof(columns) / sizeof(columns[0]), json_get(data, "disks"));
-        if (str_printf(&line, "guest %s %s migrate from %s to %s%s%s\n", json_get_string(data, "guest"),
-                       json_get_bool(data, "possible", false) ? "can" : "can't", json_get_string(data, "node"),
-                       json_get_string(data, "target"), reason ? ": " : "", reason ?: "") >= 0)
-                output_text(stdout, line);
+        line = xasprintf("guest %s %s migrate from %s to %s%s%s\n", json_get_string(data, "guest"),
+                         json_get_bool(data, "possible", false) ? "can" : "can't", json_get_string(data, "node"),
+                         json_get_string(data, "target"), reason ? ": " : "", reason ?: "");
+        output_text(stdout, line);
 }
 
 static int run_migration_check(Cli *c)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* High availability: the commands of Proxmox VE's ha-manager, which are also below `pvesm ha`. */
+#include "base/alloc.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
 #include "wire/json-rows.h"
@@ -66,7 +67,7 @@ static void show_section(json_object *row)
         say("%s%s\n", json_get(row, "sid") ? "" : "group: ", get_text(row, id_key));
         json_object_object_foreach (row, key, value)
                 if (value && !str_eq(key, id_key) && !verb_list_has("digest, type, errors", key, strlen(key)))
-                        (void) strlist_adds(&keys, key);
+                        strlist_append(&keys, key);
         strlist_sort(&keys);
         for (size_t i = 0; i < keys.n; i++)
                 say("\t%s %s\n", keys.items[i], output_scalar(json_get(row, keys.items[i]), buf));

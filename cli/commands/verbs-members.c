@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The cluster's members. Each command has two names: one in pvecm, and one below `pvesm cluster`. */
+#include "base/alloc.h"
 #include "cli/commands/run-members.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
@@ -9,7 +10,7 @@
 
 static void print_lines(FILE *f, const char *text)
 {
-        AUTO(freep) char *copy = strdup(text ? text : "");
+        AUTO(freep) char *copy = xstrdup(text ? text : "");
 
         for (char *rest = copy; rest && *rest;) {
                 output_text(f, strsep(&rest, "\n"));

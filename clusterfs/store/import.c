@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 
 static int import_entries(Engine *e, const char *dir, const Node *parent, struct storaged_error *err);
 
@@ -42,14 +43,13 @@ static int import_entries(Engine *e, const char *dir, const Node *parent, struct
 
         if (r < 0)
                 return error_set(err, r, "can't list %s: %s", dir, strerror(-r));
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+        for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *path = NULL;
 
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                if (r >= 0)
-                        r = import_entry(e, path, parent, names.items[i], err);
+                TRY(str_printf(&path, "%s/%s", dir, names.items[i]));
+                TRY(import_entry(e, path, parent, names.items[i], err));
         }
-        return r;
+        return 0;
 }
 
 int import_directory(Engine *e, const char *dir, struct storaged_error *err)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type cifs: a share of an SMB server, which all nodes mount with the kernel's client. */
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
@@ -138,10 +139,8 @@ DEFINE_CLEANUP(Cifs *, cifs_stop)
 static int cifs_start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self,
                       STORAGED_ERR)
 {
-        AUTO(cifs_stopp) Cifs *c = calloc(1, sizeof(*c));
+        AUTO(cifs_stopp) Cifs *c = xcalloc(1, sizeof(*c));
 
-        if (!c)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(share_init(&c->share, host, config, err));
         TRY(filestore_init(&c->store.files, &cifs_kind.files, host, config, err));
         c->store.source = share_source(&c->share);
@@ -171,12 +170,10 @@ static int list_shares(const Share *s, int credentials, storaged_scan_fn fn, voi
                 NULL
         };
         struct storaged_proc_result result = { 0 };
-        int r = netstore_run_scan(&s->server, argv, credentials < 0 ? -1 : credentials, "smbclient", &result, err);
+        TRY(netstore_run_scan(&s->server, argv, credentials < 0 ? -1 : credentials, "smbclient", &result, err));
         AUTO(freep) char *out = result.out;
         const char *reason = strstr(out ?: "", "NT_STATUS_") ?: result.last_error;
 
-        if (r < 0)
-                return r;
         if (result.status == 0)
                 return share_parse_list(out, fn, userdata);
         return error_set(err, -EIO,

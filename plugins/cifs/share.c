@@ -8,6 +8,7 @@
 #include <pwd.h>
 #include <sys/mman.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
@@ -122,8 +123,7 @@ char *share_source(const Share *s)
         bool is_v6 = strchr(s->server.name, ':') != NULL;
         char *text = NULL;
 
-        (void) str_printf(&text, "//%s%s%s/%s%s", is_v6 ? "[" : "", s->server.name, is_v6 ? "]" : "", s->name,
-                          s->subdir);
+        text = xasprintf("//%s%s%s/%s%s", is_v6 ? "[" : "", s->server.name, is_v6 ? "]" : "", s->name, s->subdir);
         return text;
 }
 
@@ -319,8 +319,8 @@ int share_parse_list(char *text, storaged_scan_fn fn, void *userdata)
                 const char *type = strsep(&line, "|"), *name = strsep(&line, "|");
 
                 if (str_eq(type, "Disk") && line && name[0])
-                        r = fn(userdata, (const struct storaged_pair[]) { { "share", name }, { "description", line } },
-                               2);
+                        r = TRY(fn(userdata,
+                                   (const struct storaged_pair[]) { { "share", name }, { "description", line } }, 2));
         }
         return r;
 }

@@ -16,6 +16,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "common-ceph/ceph-mon.h"
+#include "wire/json-literal.h"
 
 #define RECORD_DIRECTORY "/etc/pve/priv/storaged/blocklist"
 #define RECORD_MAX 1024
@@ -160,7 +161,7 @@ int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STO
 int blocklist_command(CephCluster *c, const char *operation, const char *address, int64_t seconds, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         int r;
 
         (void) json_object_object_add(o, "prefix", json_object_new_string("osd blocklist"));
@@ -233,11 +234,11 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
 
         TRY(blocklist_find(c, address, &entry, err));
         if (entry.owner != BLOCKLIST_ABSENT && entry.record.end_s == 0) {
-                r = rely_on_foreign_entry(c, address, &entry, err);
+                TRY(rely_on_foreign_entry(c, address, &entry, err));
                 /* Record the fence, but don't mark the blocklist entry as ours, because somebody else has added it. */
-                if (r >= 0 && is_fence)
+                if (is_fence)
                         note_entry(c, address, &(BlocklistRecord) { .made_s = time(NULL) });
-                return r;
+                return 0;
         }
         if (entry.owner == BLOCKLIST_ABSENT) {
                 const int64_t now_s = time(NULL);

@@ -83,7 +83,7 @@ static int check_member(void *userdata, const char *name)
 static int check_appliance(FileStore *fs, int fd, struct storaged_error *err)
 {
         Appliance a = { .fs = fs, .fd = fd, .err = err };
-        int r = ova_list(fs->host, fd, check_member, &a, err);
+        int r = TRY(ova_list(fs->host, fd, check_member, &a, err));
 
         if (r == 0 && !a.has_description)
                 return error_set(err, -EINVAL, MSG(OVA_NO_OVF_FILE_INSIDE, "the OVA has no .ovf file inside"));

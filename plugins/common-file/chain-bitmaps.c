@@ -25,18 +25,17 @@ int file_drop_bitmaps(FileStore *fs, STORAGED_VOL, const char *rel, enum bitmaps
                       struct storaged_error *err)
 {
         AUTO(freep) char *image = NULL;
-        int r = open_if_tracked(fs, vol, rel, &image, err);
+        int r = TRY(open_if_tracked(fs, vol, rel, &image, err));
 
-        return r < 0 || !image ? r : bitmaps_drop(DIR_OF(fs), image, which, rel, err);
+        return !image ? r : bitmaps_drop(DIR_OF(fs), image, which, rel, err);
 }
 
 int file_copy_bitmaps(FileStore *fs, STORAGED_VOL, const char *from_rel, const char *to_rel, struct storaged_error *err)
 {
         AUTO(freep) char *from = NULL, *to = NULL;
-        int r;
+        int r = TRY(open_if_tracked(fs, vol, from_rel, &from, err));
 
-        r = open_if_tracked(fs, vol, from_rel, &from, err);
-        if (r < 0 || !from)
+        if (!from)
                 return r;
         TRY(graph_open_file(fs, vol, to_rel, STORAGED_FORMAT_QCOW2, &to, err));
         return bitmaps_copy(DIR_OF(fs), from, to, from_rel, err);

@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/str.h"
 #include "common-file/filestore.h"
@@ -20,16 +21,13 @@
 #define TRIAL_MS 90000 /* the lifetime of a test mount's client; longer than storaged waits for the test */
 #define UNMOUNT_MS 1000
 
-static int add_words(StrList *argv, const char *const *words)
+static void add_words(StrList *argv, const char *const *words)
 {
-        int r = 0;
-
-        for (; r >= 0 && *words; words++)
-                r = strlist_adds(argv, *words);
-        return r;
+        for (; *words; words++)
+                strlist_append(argv, *words);
 }
 
-static int add_scope(StrList *argv, const FuseClient *c)
+static void add_scope(StrList *argv, const FuseClient *c)
 {
         char unit[256];
         /*
@@ -46,9 +44,9 @@ static int add_scope(StrList *argv, const FuseClient *c)
                                       NULL };
 
         if (access("/run/systemd/system", F_OK) < 0)
-                return 0;
+                return;
         (void) snprintf(unit, sizeof(unit), "--unit=storaged-%s-%s-%08x", c->type, c->storage, arc4random());
-        return add_words(argv, words);
+        add_words(argv, words);
 }
 
 static int run_client(const struct storaged_host *host, const FuseClient *c, STORAGED_ERR)
@@ -60,8 +58,9 @@ static int run_client(const struct storaged_host *host, const FuseClient *c, STO
 
         if (access("/dev/fuse", R_OK | W_OK) < 0)
                 return error_set(err, -errno, "can't use /dev/fuse: %s", strerror(errno));
-        if ((!filestore_is_trial_path(host, c->path) && add_scope(&argv, c) < 0) || add_words(&argv, c->argv) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (!filestore_is_trial_path(host, c->path))
+                add_scope(&argv, c);
+        add_words(&argv, c->argv);
         proc.argv = (const char *const *) argv.items;
         r = host->proc_run(host->handle, &proc, &result, err);
         free(result.out);

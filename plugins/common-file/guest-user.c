@@ -9,6 +9,7 @@
 #include <pwd.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "common-file/store.h"
 #include "common-tree/tree-local.h"
@@ -24,7 +25,8 @@ const struct passwd *filestore_find_guest_user(const char *root)
         char name[64] = "libvirt-qemu";
         const struct passwd *user;
 
-        if (str_printf(&path, "%s/etc/libvirt/qemu.conf", root) < 0 || text_read(path, CONF_MAX, &text) < 0 || !text)
+        path = xasprintf("%s/etc/libvirt/qemu.conf", root);
+        if (text_read(path, CONF_MAX, &text) < 0 || !text)
                 return NULL;
         for (char *rest = text; rest;)
                 if (sscanf(strsep(&rest, "\n"), " user = \"%63[^\"]", name) == 1)

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 
 #define PATIENCE_MS 300u
@@ -58,10 +59,8 @@ static void *probe_run(void *probe)
 
 static MountProbe *probe_begin(const char *path, const char *dir, bool wants_space)
 {
-        MountProbe *p = calloc(1, sizeof(*p) + strlen(path) + 1);
+        MountProbe *p = xcalloc(1, sizeof(*p) + strlen(path) + 1);
 
-        if (!p)
-                return NULL;
         memcpy(p->path, path, strlen(path) + 1);
         p->wants_space = wants_space;
         p->begin_usec = now_usec();

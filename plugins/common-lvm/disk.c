@@ -17,6 +17,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "common/scsi-command.h"
 #include "wire/json.h"
 
@@ -54,11 +55,12 @@ static void read_wwid(int dir, char ret[static WWID_SIZE])
         }
 }
 
-static int add_lun(StrList *luns, const char *wwid)
+static void add_lun(StrList *luns, const char *wwid)
 {
         if (!json_is_utf8(wwid, strlen(wwid))) /* a JSON record could not store this WWID */
                 wwid = "";
-        return strlist_has(luns, wwid) ? 0 : strlist_adds(luns, wwid);
+        if (!strlist_has(luns, wwid))
+                strlist_append(luns, wwid);
 }
 
 static int walk(int parent, const char *name, unsigned depth, StrList *luns)
@@ -68,16 +70,21 @@ static int walk(int parent, const char *name, unsigned depth, StrList *luns)
         char text[WWID_SIZE];
         int n, r = 0;
 
-        if (dir < 0)
-                return add_lun(luns, "");
+        if (dir < 0) {
+                add_lun(luns, "");
+                return 0;
+        }
         if (!read_line(dir, "dm/uuid", text)) {
                 if (faccessat(dir, "partition", F_OK, 0) == 0)
                         return walk(dir, "..", depth + 1, luns);
                 read_wwid(dir, text);
-                return add_lun(luns, text);
+                add_lun(luns, text);
+                return 0;
         }
-        if (str_skip(text, "mpath-"))
-                return add_lun(luns, str_skip(text, "mpath-"));
+        if (str_skip(text, "mpath-")) {
+                add_lun(luns, str_skip(text, "mpath-"));
+                return 0;
+        }
         n = scandirat(dir, "slaves", &slaves, NULL, NULL);
         for (int i = 0; i < n; i++) {
                 (void) snprintf(text, sizeof(text), "slaves/%.200s", slaves[i]->d_name);

@@ -411,5 +411,5 @@ char *extent_map_describe_group(const ExtentMap *map)
                 if (!dm_config_write_one_node(n, add_line, &text))
                         return NULL;
         }
-        return strbuf_error(&text) < 0 ? NULL : strdup(text.data);
+        return strbuf_error(&text) < 0 ? NULL : xstrdup(text.data);
 }

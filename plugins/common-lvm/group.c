@@ -31,16 +31,14 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
 {
         AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
         json_object *row = json_push_object(rows);
-        json_object *list = row ? json_ensure(row, "luns", json_object_new_array) : NULL;
+        json_object *list = json_ensure(row, "luns", json_array);
 
-        if (!list)
-                return -ENOMEM;
         TRY(disk_list_luns(makedev(d->major, d->minor), &luns));
         for (size_t i = 0; i < luns.n; i++)
                 if (luns.items[i][0])
                         TRY(json_push_unique(list, luns.items[i]));
-        JSON_SET(row, J_STRING("lv", lv));
-        return json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
+        JSON_SET(row, J_STRING("lv", lv), J_UINT("open", d->is_error ? 0 : d->n_open));
+        return 0;
 }
 
 /*
@@ -49,7 +47,7 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
  */
 static int list_active(const char *vg, json_object *answer, struct storaged_error *err)
 {
-        json_object *rows = json_ensure(answer, "active", json_object_new_array);
+        json_object *rows = json_ensure(answer, "active", json_array);
 
         if (!rows)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
@@ -125,7 +123,7 @@ static int accept_group(const struct storaged_host *host, const struct storaged_
 bool group_act(const struct storaged_host *host, Lvm *l, const char *action, const struct storaged_config *args,
                storaged_json_fn fn, void *userdata, int *ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
 
         if (str_eq(action, "vg-active"))
                 *ret = list_active(storaged_config_get(args, "vgname") ?: "", answer, err);

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "common/text.h"
@@ -22,7 +23,7 @@ static char *locate(const VgPin *p, const char *dir, const char *storage)
 {
         char *path = NULL;
 
-        (void) str_printf(&path, "%s%s/%s%s", p->host->root, dir, storage, *storage ? VG_RECORD_SUFFIX : "");
+        path = xasprintf("%s%s/%s%s", p->host->root, dir, storage, *storage ? VG_RECORD_SUFFIX : "");
         return path;
 }
 
@@ -61,10 +62,12 @@ static void read_any(const VgPin *p, const char *folder, const char *vg, const c
         for (int i = 0; i < n; i++) {
                 AUTO(freep) char *path = NULL;
 
-                if (!vg_record_exists(ret) && str_ends_with(names[i]->d_name, VG_RECORD_SUFFIX) &&
-                    str_printf(&path, "%s%s", dir, names[i]->d_name) >= 0)
+                if (!vg_record_exists(ret) && str_ends_with(names[i]->d_name, VG_RECORD_SUFFIX)) {
+                        path = xasprintf("%s%s", dir, names[i]->d_name);
+
                         /* Skip a damaged file, because the storage that it belongs to reports the damage. */
                         (void) read_record(path, vg, ret);
+                }
                 if (uuid && !str_eq(ret->uuid, uuid))
                         vg_record_deinit(ret);
                 free(names[i]);
@@ -186,9 +189,9 @@ static int write_in(const VgPin *p, const char *dir, bool with_devices)
         AUTO(freep) char *path = locate(p, dir, p->storage);
         AUTO(freep) char *folder = locate(p, dir, "");
         AUTO(freep) char *text = vg_record_format(&p->record, with_devices);
-        AUTO(freep) char *parent = folder ? strdup(folder) : NULL;
+        AUTO(freep) char *parent = xstrdup(folder);
 
-        if (!path || !parent || !text)
+        if (!path || !text)
                 return -ENOMEM;
         (void) mkdir(dirname(parent), 0700); /* if these fail, the write does, too */
         (void) mkdir(folder, 0700);

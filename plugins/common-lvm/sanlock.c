@@ -43,7 +43,7 @@ int sanlock_list_groups(const struct storaged_host *host, StrList *ret)
                 const char *vg = str_skip(lines.items[i], "s lvm_");
 
                 if (vg && !strstr(vg, " ADD") && !strstr(vg, " REM"))
-                        r = strlist_add(ret, vg, strcspn(vg, ":"));
+                        TRY(strlist_add(ret, vg, strcspn(vg, ":")));
         }
         return r;
 }

@@ -313,9 +313,9 @@ bool search_recall(LvmCmd *c)
                 char lun[WWID_SIZE];
 
                 disk_get_lun(pv->device, lun);
-                if (!pv->device[0] || vg_record_match(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_MATCH_OWN ||
-                    strlist_adds(&devices, pv->device) < 0)
+                if (!pv->device[0] || vg_record_match(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_MATCH_OWN)
                         return false;
+                strlist_append(&devices, pv->device);
         }
         return devices.n > 0 && lvm_cmd_limit(c, (const char *const *) devices.items, devices.n) == 0;
 }

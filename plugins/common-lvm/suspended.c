@@ -15,6 +15,7 @@
 #include <poll.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "common-lvm/reserve.h"
 
 #define PATIENCE_MSEC 2000
@@ -39,7 +40,8 @@ static int add_if_suspended(void *userdata, const char *device_name, const DmDev
         lv = vg_find_uuid(vg, uuid);
         if (!lv || !lvm_is_ours(search->lvm, lv))
                 return 0;
-        return strlist_adds(search->names, lv->name);
+        strlist_append(search->names, lv->name);
+        return 0;
 }
 
 static int list_suspended(const Lvm *l, StrList *names, struct storaged_error *err)
@@ -121,11 +123,11 @@ static int report(const Lvm *l, const char *name, storaged_finding_fn fn, void *
 int suspended_find(Lvm *l, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = list_suspended(l, &names, err);
+        int r = TRY(list_suspended(l, &names, err));
 
         for (int waited = 0; r == 0 && names.n > 0 && waited < PATIENCE_MSEC; waited += POLL_MSEC) {
                 (void) poll(NULL, 0, POLL_MSEC);
-                r = keep_suspended(l, &names, err);
+                r = TRY(keep_suspended(l, &names, err));
         }
         for (size_t i = 0; r == 0 && i < names.n; i++)
                 r = report(l, names.items[i], fn, userdata);

@@ -33,7 +33,6 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "common/mda.h"
 
@@ -49,7 +48,7 @@ DEFINE_CLEANUP(DIR *, closedir)
  * Builds the path of this node's lock file in `folder`. Creates at most two levels of directories, so that nothing is
  * written into an empty mount point.
  */
-static int make_path(const LvmCmd *c, const char *folder, char **ret)
+static void make_path(const LvmCmd *c, const char *folder, char **ret)
 {
         const struct storaged_host *host = c->pin.host;
         AUTO(freep) char *dir = NULL, *parent = NULL;
@@ -60,15 +59,15 @@ static int make_path(const LvmCmd *c, const char *folder, char **ret)
                 (void) mkdir(dirname(parent), 0700);
                 (void) mkdir(dir, 0700);
         }
-        return str_printf(ret, "%s/%s@%s", dir, c->group, host->node);
+        *ret = xasprintf("%s/%s@%s", dir, c->group, host->node);
 }
 
 /* Fails with -EBUSY if another node has a lock file for the group, and stores that node's name in `ret_node`. */
 static int check_alone(const LvmCmd *c, char ret_node[static NAME_MAX + 1])
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s" VG_WRITERS_CLUSTER, c->pin.host->root);
         AUTO(closedirp)
-        DIR *dir = str_printf(&path, "%s" VG_WRITERS_CLUSTER, c->pin.host->root) < 0 ? NULL : opendir(path);
+        DIR *dir = opendir(path);
         const struct dirent *e;
 
         if (!dir)
@@ -152,8 +151,15 @@ void vg_writer_await(const VgRecord *record, const char *vg)
          * Wait for LVM's local lock on the group. Another command may hold it for long, such as `lvdisplay | less` or a
          * command that waits at a prompt.
          */
-        if (!record->has_locks && str_printf(&lock, "/run/lock/lvm/V_%s", vg) >= 0)
+        if (!record->has_locks) {
+                lock = xasprintf("/run/lock/lvm/V_%s", vg);
+
+                /*
+                 * Wait for LVM's local lock on the group. Another command may hold it for long, such as `lvdisplay |
+                 * less` or a command that waits at a prompt.
+                 */
                 vg_writer_await_lock(lock);
+        }
         for (size_t i = 0; i < record->n_pvs; i++) {
                 char lun[WWID_SIZE];
                 MdaState ignored;
@@ -172,8 +178,8 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
         unsigned n_holders = 0;
         int r;
 
-        TRY(make_path(c, VG_WRITERS_LOCAL, &local));
-        TRY(make_path(c, VG_WRITERS_CLUSTER, &lock_file));
+        make_path(c, VG_WRITERS_LOCAL, &local);
+        make_path(c, VG_WRITERS_CLUSTER, &lock_file);
         w->fd = open(local, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (w->fd < 0)
                 return -errno;

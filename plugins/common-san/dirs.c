@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "common/sysfs.h"
 
@@ -13,9 +14,7 @@ int dirs_make(const char *path, mode_t mode)
                 AUTO(freep) char *part = NULL;
 
                 n += 1 + strcspn(path + n + 1, "/");
-                part = strndup(path, n);
-                if (!part)
-                        return -ENOMEM;
+                part = xstrndup(path, n);
                 if (mkdir(part, mode) == 0 ? chmod(part, mode) < 0 : errno != EEXIST)
                         return -errno;
         }

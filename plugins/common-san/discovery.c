@@ -67,9 +67,10 @@ static int give_rows(const Target *t, Offers *offers, storaged_scan_fn fn, void 
                 for (; i < offers->n && str_eq(offers->items[i].target, target); i++)
                         strbuf_addf(&portals, "%s%s", portals.len ? "," : "", offers->items[i].portal.text);
                 TRY(strbuf_error(&portals));
-                r = fn(userdata,
-                       (struct storaged_pair[]) { { target_get_name_key(t), target }, { portals_key, portals.data } },
-                       2);
+                r = TRY(fn(
+                        userdata,
+                        (struct storaged_pair[]) { { target_get_name_key(t), target }, { portals_key, portals.data } },
+                        2));
         }
         return r;
 }
@@ -180,7 +181,12 @@ static int check_access(const Target *t, STORAGED_ERR)
         s = sessions_find(&sessions, NULL);
         if (s && s->is_live && !s->is_ours)
                 return 0;
-        r = s && s->is_live ? VEC_PUSH(&routes, (Route) { s->portal }) : routes_read(t, &routes, err);
+        if (s && s->is_live) {
+                VEC_APPEND(&routes, (Route) { s->portal });
+                r = 0;
+        } else {
+                r = routes_read(t, &routes, err);
+        }
         if (r == 0)
                 r = try_routes(t, &routes);
         if (r < 0)

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <poll.h>
 
+#include "base/alloc.h"
 #include "base/blockdev.h"
 #include "base/clock.h"
 #include "base/proc.h"
@@ -47,7 +48,7 @@ static int take_map(void *userdata, int dir, const char *name, uint64_t inode)
         return 1;
 }
 
-int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
+void luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
 {
         char path[64];
 
@@ -57,7 +58,7 @@ int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
         (void) sysfs_each(t->sys, path, take_map, d);
         (void) snprintf(path, sizeof(path), "block/%s/size", d->block);
         d->bytes = sysfs_number(t->sys, path, 0) * SECTOR;
-        return VEC_PUSH(disks, *d);
+        VEC_APPEND(disks, *d);
 }
 
 int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR)
@@ -409,7 +410,8 @@ int luns_list(void *self, const struct storaged_list_filter *filter, storaged_vo
               STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = (filter->contents & STORAGED_CONTENT_IMAGES) && filter->vmid == 0 ? read_volumes(self, &disks, err) : 0;
+        int r = TRY((filter->contents & STORAGED_CONTENT_IMAGES) && filter->vmid == 0 ? read_volumes(self, &disks, err)
+                                                                                      : 0);
 
         for (size_t i = 0; r == 0 && i < disks.n; i++)
                 r = give_row(&disks.items[i], fn, userdata);

@@ -8,7 +8,7 @@
  * Adds the block device `dev`, or the multipath map that contains it. The caller fills in the volume name and the
  * device's own link in `d`.
  */
-int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
+void luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
 /* Appends a Disk to `ret` for each path, that is, for each LUN of each session. */
 int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR);
 int luns_make_link(const Target *t, const Disk *d);

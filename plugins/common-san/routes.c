@@ -3,6 +3,7 @@
 
 #include <limits.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "common-san/dirs.h"
@@ -36,17 +37,17 @@ void routes_remember(const Target *t, const Portal *from, const Offers *offers)
                 (void) text_write(path, text.data);
 }
 
-static int add(const Target *t, Routes *routes, const char *portal)
+static void add(const Target *t, Routes *routes, const char *portal)
 {
         Route route = { 0 };
 
         if (routes->n == ROUTES_MAX || portal_parse(portal, t->transport->port, &route.portal) < 0)
-                return 0;
+                return;
         VEC_EACH (other, routes)
                 if (str_eq(other->portal.text, route.portal.text))
-                        return 0;
+                        return;
         attempt_read(t, &route.portal, &route.last);
-        return VEC_PUSH(routes, route);
+        VEC_APPEND(routes, route);
 }
 
 static int add_announced(const Target *t, Routes *routes, size_t i)
@@ -67,7 +68,7 @@ static int add_announced(const Target *t, Routes *routes, size_t i)
         if (!from->portal.is_name && target_get(t, "portals"))
                 return r;
         for (size_t k = 0; r >= 0 && k < lines.n; k++)
-                r = add(t, routes, lines.items[k]);
+                add(t, routes, lines.items[k]);
         return r;
 }
 
@@ -77,10 +78,10 @@ int routes_read(const Target *t, Routes *ret, STORAGED_ERR)
         int r = 0;
 
         TRY(target_list_sessions(t, &sessions, err));
-        for (size_t i = 0; r >= 0 && i < t->portals.n; i++)
-                r = add(t, ret, t->portals.items[i]);
-        for (size_t i = 0; r >= 0 && i < sessions.n; i++)
-                r = add(t, ret, sessions.items[i].portal.text);
+        for (size_t i = 0; i < t->portals.n; i++)
+                add(t, ret, t->portals.items[i]);
+        for (size_t i = 0; i < sessions.n; i++)
+                add(t, ret, sessions.items[i].portal.text);
         for (size_t i = 0; r >= 0 && i < ret->n; i++) {
                 const Session *s = sessions_find(&sessions, ret->items[i].portal.text);
 

@@ -5,6 +5,9 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
+
 #define MIB (UINT64_C(1) << 20)
 #define DIGITS "0123456789"
 
@@ -105,20 +108,20 @@ static int add_row(Datasets *all, char *line, const char *pool)
                 d.parent = d.origin ?: f[ORIGIN];
         if (d.bytes == 0)
                 d.bytes = strtoull(f[REFQUOTA], NULL, 10);
-        return d.name ? VEC_PUSH(all, d) : 0;
+        if (d.name)
+                VEC_APPEND(all, d);
+        return 0;
 }
 
 int datasets_parse(Datasets *d, const char *pool)
 {
-        int r = 0;
-
-        for (char *rest = d->text; r == 0 && rest && *rest;)
-                r = add_row(d, strsep(&rest, "\n"), pool);
+        for (char *rest = d->text; rest && *rest;)
+                TRY(add_row(d, strsep(&rest, "\n"), pool));
         /*
          * Move the volume to the front of the list. Sorting by creation does not always put it there: a received volume
          * may be younger than its snapshots, and a renamed child older than its parent.
          */
-        for (size_t i = 1; r == 0 && i < d->n; i++) {
+        for (size_t i = 1; i < d->n; i++) {
                 Dataset row = d->items[i];
 
                 if (strpbrk(d->items[0].name, "@/") && !strpbrk(row.name, "@/")) {
@@ -126,7 +129,7 @@ int datasets_parse(Datasets *d, const char *pool)
                         d->items[0] = row;
                 }
         }
-        return r;
+        return 0;
 }
 
 void datasets_deinit(Datasets *d)

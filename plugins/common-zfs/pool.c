@@ -9,9 +9,9 @@
 static int check_state(Zfs *z, STORAGED_ERR)
 {
         AUTO(freep) char *state = NULL;
-        int r = z->access->read_file(z, ZFS_WORD(ZFS_KSTAT "%s/state", z->pool), &state, err);
+        int r = TRY(z->access->read_file(z, ZFS_WORD(ZFS_KSTAT "%s/state", z->pool), &state, err));
 
-        if (r < 0 || str_eq(state, "ONLINE\n"))
+        if (str_eq(state, "ONLINE\n"))
                 return r;
         if (!state)
                 return error_set_param(err, -ENODEV, "pool",
@@ -52,10 +52,9 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
 static int read_health(Zfs *z, PoolHealth *ret, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = z->access->run(z, ZFS_ARGS("zpool", "status", "-p", z->pool), &text, err);
+        int r = TRY(z->access->run(z, ZFS_ARGS("zpool", "status", "-p", z->pool), &text, err));
 
-        if (r >= 0)
-                pool_parse_status(text, ret);
+        pool_parse_status(text, ret);
         return r;
 }
 
@@ -103,11 +102,11 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
         TRY(check_state(z, err));
         TRY(read_health(z, &h, err));
         if (h.device[0])
-                r = report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
-                           ZFS_WORD(MSG(DEVICE_ZFS_POOL_NOT_ONLINE_ERRORS,
-                                        "device %s of ZFS pool '%s' is not online, or has had errors"),
-                                    h.device, z->pool),
-                           MSG(SEE_ZPOOL_STATUS, "see `zpool status`; replace the device, or run `zpool clear`"));
+                r = TRY(report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
+                               ZFS_WORD(MSG(DEVICE_ZFS_POOL_NOT_ONLINE_ERRORS,
+                                            "device %s of ZFS pool '%s' is not online, or has had errors"),
+                                        h.device, z->pool),
+                               MSG(SEE_ZPOOL_STATUS, "see `zpool status`; replace the device, or run `zpool clear`")));
         if (r == 0 && h.has_lost_data)
                 r = report(fn, userdata, "ZFS_DATA_LOST", "error",
                            ZFS_WORD(MSG(ZFS_POOL_DATA_CANNOT_REPAIR, "ZFS pool '%s' has data that it can't repair"),

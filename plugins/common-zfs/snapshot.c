@@ -137,14 +137,14 @@ int zfs_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         struct storaged_snapshot row = { .size = sizeof(row) };
-        int r = zfs_find(self, vol, NULL, &family, err);
+        int r = TRY(zfs_find(self, vol, NULL, &family, err));
 
         VEC_EACH (d, &family)
                 if (r == 0 && d->snapshot && !is_internal(d->snapshot)) {
                         row.parent = row.name;
                         row.name = d->snapshot;
                         row.ctime = (int64_t) d->ctime;
-                        r = fn(userdata, &row);
+                        r = TRY(fn(userdata, &row));
                 }
         return r;
 }

@@ -151,7 +151,7 @@ int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR
 int zfs_get_number(Zfs *z, const char *full, const char *property, uint64_t *ret, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = ZFS_READ(z, &text, err, "get", "-Hpo", "value", property, full);
+        int r = TRY(ZFS_READ(z, &text, err, "get", "-Hpo", "value", property, full));
 
         if (r == 0)
                 *ret = strtoull(text, NULL, 10);

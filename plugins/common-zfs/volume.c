@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-zfs/operations.h"
 
@@ -51,7 +52,7 @@ int zfs_list(void *self, const struct storaged_list_filter *filter, storaged_vol
 {
         AUTO(datasets_deinit) Datasets all = { 0 };
         Zfs *z = self;
-        int r = zfs_read_children(z, &all, err);
+        int r = TRY(zfs_read_children(z, &all, err));
 
         for (size_t i = 0; r == 0 && i < all.n; i++) {
                 struct storaged_volname vol = { .size = sizeof(vol) };
@@ -62,7 +63,7 @@ int zfs_list(void *self, const struct storaged_list_filter *filter, storaged_vol
                         continue;
                 content = get_content(&vol, filter);
                 if ((filter->contents & content) && (filter->vmid == 0 || filter->vmid == vol.vmid))
-                        r = give_row(d, &vol, content, false, fn, userdata);
+                        r = TRY(give_row(d, &vol, content, false, fn, userdata));
         }
         return r;
 }
@@ -97,8 +98,7 @@ int zfs_pick_name(Zfs *z, uint32_t vmid, bool is_filesystem, const char *wanted,
                 TRY(zfs_check_name(z, wanted, err));
         TRY(zfs_read_children(z, &all, err));
         VEC_EACH (d, &all)
-                if (strlist_adds(&used, d->name) < 0)
-                        return error_oom(err);
+                strlist_append(&used, d->name);
         if (!wanted)
                 return z->host->next_disk_name(z->host->handle, vmid, is_filesystem ? "subvol" : "vm",
                                                (const char *const *) used.items, used.n, ret_volname,

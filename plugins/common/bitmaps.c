@@ -8,7 +8,6 @@
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -51,7 +50,6 @@ typedef struct Batch {
         const char *to, *from;
         json_object *changes;  /* {BITMAP: [the actions of its transaction]} */
         json_object *failures; /* {BITMAP: the reason why QEMU has refused its change} */
-        bool is_incomplete;    /* a change is missing because memory was short */
 } Batch;
 
 static void batch_deinit(Batch *b)
@@ -63,52 +61,52 @@ static void batch_deinit(Batch *b)
 /* Adds an action to the transaction of the bitmap `name`. Takes the reference to `data`. */
 static void batch_add(Batch *b, const char *name, const char *type, json_object *data)
 {
-        b->changes = b->changes ?: json_object_new_object();
-        b->is_incomplete |= json_push(json_ensure(b->changes, name, json_object_new_array),
-                                      json_with(TEXTS("type", type), "data", data)) < 0;
+        b->changes = b->changes ?: json_empty_object();
+        json_array_append(json_ensure(b->changes, name, json_array),
+                          JSON_OBJECT(J_STRING("type", type), J_VALUE("data", data)));
 }
 
 static void batch_remove(Batch *b, const char *name)
 {
-        batch_add(b, name, "block-dirty-bitmap-remove", TEXTS("node", "to", "name", name));
+        batch_add(b, name, "block-dirty-bitmap-remove", JSON_OBJECT(J_STRING("node", "to"), J_STRING("name", name)));
 }
 
 static void batch_merge(Batch *b, const char *name)
 {
-        json_object *data = TEXTS("node", "to", "target", name);
+        json_object *data = JSON_OBJECT(J_STRING("node", "to"), J_STRING("target", name));
 
-        b->is_incomplete |=
-                json_push(json_ensure(data, "bitmaps", json_object_new_array), TEXTS("node", "from", "name", name)) < 0;
+        json_array_append(json_ensure(data, "bitmaps", json_array),
+                          JSON_OBJECT(J_STRING("node", "from"), J_STRING("name", name)));
         batch_add(b, name, "block-dirty-bitmap-merge", data);
 }
 
 /* Writes one QMP command to `fd`. Takes the reference to `args`. `id` may be NULL. */
 static bool write_command(int fd, const char *command, const char *id, json_object *args)
 {
-        AUTO_JSON *o = json_with(TEXTS("execute", command, "id", id), "arguments", args);
+        AUTO_JSON *o = JSON_OBJECT(J_STRING("execute", command), J_STRING("id", id), J_VALUE("arguments", args));
 
-        return o && dprintf(fd, "%s\n", json_text(o)) > 0;
+        return dprintf(fd, "%s\n", json_text(o)) > 0;
 }
 
 static bool write_opening(int fd, const char *image, const char *node, bool is_read_only)
 {
         json_object *args = json_tokener_parse(str_skip(image, "json:") ?: "");
 
-        args = json_with(args, "node-name", json_object_new_string(node));
+        if (!args)
+                return false;
         return write_command(fd, "blockdev-add", NULL,
-                             json_with(args, "read-only", json_object_new_boolean(is_read_only)));
+                             JSON_WITH(args, J_STRING("node-name", node), J_BOOLEAN("read-only", is_read_only)));
 }
 
 static bool write_batch(int fd, const Batch *b)
 {
-        bool is_done = write_command(fd, "qmp_capabilities", NULL, json_object_new_object()) &&
+        bool is_done = write_command(fd, "qmp_capabilities", NULL, json_empty_object()) &&
                        write_opening(fd, b->to, "to", false) && (!b->from || write_opening(fd, b->from, "from", true));
 
         json_object_object_foreach (b->changes, name, actions)
-                is_done = is_done &&
-                          write_command(fd, "transaction", name,
-                                        json_with(json_object_new_object(), "actions", json_object_get(actions)));
-        return is_done && write_command(fd, "quit", NULL, json_object_new_object()) && lseek(fd, 0, SEEK_SET) == 0;
+                is_done = is_done && write_command(fd, "transaction", name,
+                                                   JSON_OBJECT(J_VALUE("actions", json_object_get(actions))));
+        return is_done && write_command(fd, "quit", NULL, json_empty_object()) && lseek(fd, 0, SEEK_SET) == 0;
 }
 
 static int batch_fail(const Batch *b, const char *why, struct storaged_error *err)
@@ -125,8 +123,11 @@ static int read_replies(Batch *b, char *text, struct storaged_error *err)
                 AUTO_JSON *reply = json_tokener_parse(line);
                 const char *id = json_get_string(reply, "id"), *why = json_get_string(json_get(reply, "error"), "desc");
 
-                if (why && (!id || json_add_string(b->failures, id, why) < 0))
-                        return batch_fail(b, why, err);
+                if (why) {
+                        if (!id)
+                                return batch_fail(b, why, err);
+                        JSON_SET(b->failures, J_STRING(id, why));
+                }
                 n_missing -= id != NULL;
         }
         return n_missing == 0 ? 0 : error_set(err, -EIO, MSG(ANSWER_INVALID, "the answer is invalid"));
@@ -142,7 +143,7 @@ static int batch_try(Batch *b, struct storaged_error *err)
         int r;
 
         b->failures = json_empty_object();
-        if (b->is_incomplete || (b->changes && !write_batch(fd, b)))
+        if (b->changes && !write_batch(fd, b))
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (!b->changes)
                 return 0;
@@ -156,10 +157,9 @@ static int batch_try(Batch *b, struct storaged_error *err)
 
 static int batch_run(Batch *b, struct storaged_error *err)
 {
-        int r = batch_try(b, err);
-
-        if (r < 0 || json_object_object_length(b->failures) == 0)
-                return r;
+        TRY(batch_try(b, err));
+        if (json_object_object_length(b->failures) == 0)
+                return 0;
         return batch_fail(b, json_text(b->failures), err);
 }
 
@@ -183,13 +183,12 @@ int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice whi
 static void add_copy(Batch *b, json_object *bitmap, json_object *present)
 {
         const char *name = json_get_string(bitmap, "name");
-        AUTO_JSON *fresh = json_with(TEXTS("node", "to", "name", name), "persistent", json_object_new_boolean(true));
+        AUTO_JSON *fresh = JSON_OBJECT(J_STRING("node", "to"), J_STRING("name", name), J_BOOLEAN("persistent", true));
 
         if (!json_find_row(present, "name", name))
-                batch_add(b, name, "block-dirty-bitmap-add",
-                          json_with(TAKE(fresh), "granularity", json_object_get(json_get(bitmap, "granularity"))));
+                batch_add(b, name, "block-dirty-bitmap-add", JSON_WITH(TAKE(fresh), J_COPY("granularity", bitmap)));
         batch_add(b, name, has_flag(bitmap, "auto") ? "block-dirty-bitmap-enable" : "block-dirty-bitmap-disable",
-                  TEXTS("node", "to", "name", name));
+                  JSON_OBJECT(J_STRING("node", "to"), J_STRING("name", name)));
         batch_merge(b, name);
 }
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "common/sysfs.h"
 
@@ -28,7 +29,7 @@ static void add_once(json_object *list, const char *text)
         for (size_t i = 0; i < json_object_array_length(list); i++)
                 if (strcmp(json_object_get_string(json_object_array_get_idx(list, i)), text) == 0)
                         return;
-        json_push(list, json_object_new_string(text));
+        json_array_append(list, json_string(text));
 }
 
 const char *use_parse_partition_map(const char *uuid)

@@ -178,7 +178,7 @@ static int gluster_health(FileStore *fs, storaged_finding_fn fn, void *userdata,
         for (size_t i = 0; r == 0 && i < g->n_servers; i++) {
                 is_known = is_known || remote_is_called(&g->servers[i], mounted);
                 if (ping_glusterd(&g->servers[i], wait_now_ms() + WAIT_SILENCE_MS, &why) < 0)
-                        r = fn(userdata, &down);
+                        r = TRY(fn(userdata, &down));
         }
         if (r != 0 || is_known)
                 return r;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type iscsi: the sessions to one target, and its LUNs as raw volumes. */
+#include "base/try.h"
 #include "common-san/store.h"
 #include "iscsi/session.h"
 #include "iscsi/settings.h"
@@ -29,10 +30,10 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
                                             MSG(GIVE_LUNS_MULTIPATH_MAPS,
                                                 "give its LUNs multipath maps (`pvesm lun allow`), or lower "
                                                 "node.session.timeo.replacement_timeout and log in again") };
-        int r = target_list_sessions(self, &sessions, err);
+        int r = TRY(target_list_sessions(self, &sessions, err));
 
         for (size_t i = 0; r == 0 && i < sessions.n; i++)
-                r = check_secret(self, &sessions.items[i], fn, userdata);
+                r = TRY(check_secret(self, &sessions.items[i], fn, userdata));
         for (size_t i = 0; r == 0 && sessions.n > 1 && i < sessions.n; i++) {
                 unsigned long seconds = session_get_timeout(self, &sessions.items[i]);
 
@@ -41,7 +42,7 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
                                     "if portal %s fails, I/O waits for %lu s before it takes another path"),
                                 sessions.items[i].portal.text, seconds);
                 if (seconds > SLOW_FAILOVER_S)
-                        r = fn(userdata, &f);
+                        r = TRY(fn(userdata, &f));
         }
         return r;
 }

@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 
@@ -28,7 +29,7 @@ static void add_offer(Offers *offers, const char *name, Offer o)
         if (offers->n == OFFERS_MAX || !target_name_is_valid(name))
                 return;
         (void) snprintf(o.target, sizeof(o.target), "%s", name);
-        (void) VEC_PUSH(offers, o);
+        VEC_APPEND(offers, o);
 }
 
 void send_targets_add_at(Offers *offers, const char *name, const Portal *asked)
@@ -39,7 +40,7 @@ void send_targets_add_at(Offers *offers, const char *name, const Portal *asked)
 void send_targets_add(Offers *offers, const char *name, const char *address)
 {
         size_t n = strcspn(address, ",");
-        AUTO(freep) char *portal = strndup(address, n);
+        AUTO(freep) char *portal = xstrndup(address, n);
         Offer o = { .group = address[n] ? (uint16_t) strtoul(address + n + 1, NULL, 10) : 1 };
 
         if (portal && portal_parse(portal, ISCSI_PORT, &o.portal) >= 0)

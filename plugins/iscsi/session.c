@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include "base/alloc.h"
 #include "common-san/luns.h"
 #include "common/sysfs.h"
 #include "common/vpd.h"
@@ -66,7 +67,8 @@ static int on_session(void *userdata, int dir, const char *name, uint64_t inode)
         session_name_iface(t, &s.portal, iface);
         s.is_ours = str_eq(get(t, &s, "ifacename", value), iface);
         s.is_live = str_eq(get(t, &s, "state", value), "LOGGED_IN");
-        return VEC_PUSH(w->sessions, s);
+        VEC_APPEND(w->sessions, s);
+        return 0;
 }
 
 int session_list(const Target *t, Sessions *ret)
@@ -101,7 +103,8 @@ static int on_block(void *userdata, int dir, const char *name, uint64_t inode)
         Walk *w = userdata;
 
         (void) dir, (void) inode;
-        return luns_add_disk(w->target, name, &w->disk, w->disks);
+        luns_add_disk(w->target, name, &w->disk, w->disks);
+        return 0;
 }
 
 static bool read_identity(int device, VpdIdentity *ret)

@@ -59,9 +59,9 @@ int settings_read(const struct storaged_host *host, const char *file, char **ret
 int settings_get_initiator(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = settings_read(host, INITIATOR_FILE, &text, err);
+        int r = TRY(settings_read(host, INITIATOR_FILE, &text, err));
 
-        if (r < 0 || settings_find(text, "InitiatorName", ret, TARGET_NAME_MAX))
+        if (settings_find(text, "InitiatorName", ret, TARGET_NAME_MAX))
                 return r;
         return error_set(err, -ENOPKG,
                          MSG(NODE_NO_INITIATOR_NAME, "node '%s' has no initiator name in " INITIATOR_FILE

@@ -179,9 +179,9 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
                 TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
                 return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }
-        r = find_volume(l, args, &vol, &lv, err);
-        if (r < 0 || !thin_may_shrink(l, lv))
-                return r;
+        TRY(find_volume(l, args, &vol, &lv, err));
+        if (!thin_may_shrink(l, lv))
+                return 0;
         if (storaged_config_get(args, "snapshot"))
                 return trim_snapshot(l, &vol, storaged_config_get(args, "snapshot"), err);
         if (storaged_config_get_bool(args, "resumed"))

@@ -94,7 +94,7 @@ int leftovers_find(Lvm *l, storaged_finding_fn fn, void *userdata)
                                     "%s takes %llu MiB and is not listed, because node '%s' "
                                     "has not finished creating or removing it"),
                                 lv->name, (unsigned long long) (lv->bytes >> 20), left.node);
-                r = fn(userdata, &f);
+                r = TRY(fn(userdata, &f));
         }
         return r;
 }

@@ -14,6 +14,7 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "common/sysfs.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define DEPTH_MAX 8
@@ -63,7 +64,8 @@ static int count_slave(void *userdata, int dir, const char *name, uint64_t inode
 
         (void) dir, (void) inode;
         slaves->n++;
-        if (str_printf(&path, "%s/slaves/%s", slaves->parent, name) >= 0 && is_on_san(path, slaves->depth + 1))
+        path = xasprintf("%s/slaves/%s", slaves->parent, name);
+        if (is_on_san(path, slaves->depth + 1))
                 slaves->n_on_san++;
         return 0;
 }
@@ -148,11 +150,15 @@ static int add_luns(const Vg *v, json_object *answer)
         }
         strlist_sort(&luns);
         joined = strlist_join(&luns, ",");
-        return joined ? json_add_string(answer, "luns", joined) : -ENOMEM;
+        if (!joined)
+                return -ENOMEM;
+        JSON_SET(answer, J_STRING("luns", joined));
+        return 0;
 }
 
 int reach_describe(const char *name, const Vg *v, json_object *answer)
 {
         TRY(add_luns(v, answer));
-        return json_add_bool01(answer, "san", is_group_on_san(name, v));
+        JSON_SET(answer, J_BOOL01("san", is_group_on_san(name, v)));
+        return 0;
 }

@@ -11,6 +11,7 @@
 #include "common-lvm/reserve.h"
 #include "common-lvm/signatures.h"
 #include "lvm/places.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define CHANGES_MAX 20
@@ -20,21 +21,18 @@ static bool is_full_size_disk(const Lvm *l, const VgLv *lv)
         return lvm_is_for_guests(l, lv) && !thin_is(lv);
 }
 
-static int add_name(json_object *names, const VgLv *lv, struct storaged_error *err)
+static void add_name(json_object *names, const VgLv *lv)
 {
-        return json_push(names, json_object_new_string(lv->name)) < 0
-                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
-                       : 0;
+        json_array_append(names, json_string(lv->name));
 }
 
 int skip_list_lacking(const Lvm *l, json_object *names, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++)
+        (void) err;
+        for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++)
                 if (is_full_size_disk(l, lv) && !lv->is_skipped)
-                        r = add_name(names, lv, err);
-        return r;
+                        add_name(names, lv);
+        return 0;
 }
 
 /* Whether the device is claimed exclusively. A mount, swap and a stacked device such as LUKS do that; QEMU does not. */
@@ -121,8 +119,8 @@ int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *er
 
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "/etc/fstab", strerror(-r));
-        r = places_read(l, true, &places, err);
-        for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++) {
+        TRY(places_read(l, true, &places, err));
+        for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++) {
                 if (!is_full_size_disk(l, lv))
                         continue;
                 if (fstab_names_lv(&sources, l->vg, lv->name) || is_device_used(l, lv, &sources))
@@ -133,9 +131,9 @@ int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *er
                         return error_set(err, r, "node %s: " MSG(CANNOT_READ_CONTENT, "cannot read the content of %s"),
                                          l->host->node, lv->name);
                 if (r > 0)
-                        r = add_name(names, lv, err);
+                        add_name(names, lv);
         }
-        return r;
+        return 0;
 }
 
 /* Runs a separate lvchange for each disk, so that other nodes can grow their thin disks between the commands. */
@@ -148,7 +146,7 @@ int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, str
                         continue;
                 TRY(lvm_cmd(&l->cmd, ACTION_MSG(TO_CHANGE_ACTIVATION_SKIP_FLAG, "change the activation-skip flag"), err,
                             "lvchange -y --setactivationskip %c %s/%s", is_wanted ? 'y' : 'n', l->vg, lv->name));
-                TRY(add_name(names, lv, err));
+                add_name(names, lv);
                 if (json_count_rows(names) >= CHANGES_MAX)
                         return 0;
         }

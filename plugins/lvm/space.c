@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "lvm/layers/layer.h"
@@ -55,7 +56,7 @@ static int by_uuid(const void *a, const void *b)
  */
 static Usage *follow_state(Lvm *l)
 {
-        Usage *u = l->usage = l->usage ?: calloc(1, sizeof(*u));
+        Usage *u = l->usage = l->usage ?: xcalloc(1, sizeof(*u));
         Measured *lvs;
 
         if (!u || (u->lvs && u->number == l->state.number))

@@ -96,11 +96,8 @@ int thin_need(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *e
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
-        int r;
 
-        r = find_current(l, name, &lv, err);
-        if (r != 0)
-                return r;
+        TRY(find_current(l, name, &lv, err));
         least = lvm_round_up(l, MIN(least, thin_limit(l, lv)));
         if (least > lv->bytes + l->state.free)
                 return error_set(

@@ -42,10 +42,10 @@ static const char *find_type(json_object *disk)
         return json_get_bool(disk, "rota", false) ? "hdd" : "ssd";
 }
 
-static int add_row(json_object *rows, json_object *device, const char *parent, bool has_udev)
+static void add_row(json_object *rows, json_object *device, const char *parent, bool has_udev)
 {
         static const char *const texts[] = { "model", "vendor", "serial", "wwn" };
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
 
         JSON_SET(row, J_STRING("devpath", act_text(device, "name")), J_STRING("parent", parent),
                  J_STRING("type", parent ? "partition" : find_type(device)),
@@ -55,7 +55,7 @@ static int add_row(json_object *rows, json_object *device, const char *parent, b
                  J_STRING("used", find_use(device, has_udev)));
         for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
                 JSON_SET(row, J_STRING(texts[i], json_get(device, texts[i]) ? act_text(device, texts[i]) : "unknown"));
-        return json_push(rows, TAKE(row));
+        json_array_append(rows, TAKE(row));
 }
 
 static int add_devices(json_object *rows, json_object *devices, const char *parent, bool has_udev)
@@ -65,7 +65,7 @@ static int add_devices(json_object *rows, json_object *devices, const char *pare
 
                 if (!str_eq(act_text(device, "type"), parent ? "part" : "disk"))
                         continue;
-                TRY(add_row(rows, device, parent, has_udev));
+                add_row(rows, device, parent, has_udev);
                 if (!parent)
                         TRY(add_devices(rows, json_get(device, "children"), act_text(device, "name"), has_udev));
         }
@@ -77,19 +77,16 @@ int act_disks(Act *a)
         const char *const argv[] = { "lsblk", "--json", "--bytes", "--paths", "--output", COLUMNS, NULL };
         struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = a->host->proc_run(a->host->handle, &proc, &result, a->err);
+        TRY(a->host->proc_run(a->host->handle, &proc, &result, a->err));
         AUTO(freep) char *out = result.out;
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
         AUTO_JSON *report = NULL;
 
-        if (r < 0)
-                return r;
         if (result.status != 0 || (result.out_len > 0 && json_parse(out, result.out_len, &report) < 0))
                 return error_set(a->err, -EIO, MSG(CANNOT_LIST_DISKS, "can't list the disks: %s"),
                                  result.status ? result.last_error
                                                : MSG(LSBLK_PRINTED_INVALID_JSON, "lsblk printed invalid JSON"));
-        r = add_devices(rows, json_get(report, "blockdevices"), NULL, access("/run/udev/data", F_OK) == 0);
-        if (r < 0)
-                return r;
-        return json_add_new(a->reply, "disks", TAKE(rows));
+        TRY(add_devices(rows, json_get(report, "blockdevices"), NULL, access("/run/udev/data", F_OK) == 0));
+        JSON_SET(a->reply, J_VALUE("disks", TAKE(rows)));
+        return 0;
 }

@@ -17,6 +17,7 @@
 #include "multipath/apply.h"
 #include "multipath/partitions.h"
 #include "multipath/settings.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PVE_ALIASES "pve-aliases.conf"
@@ -193,17 +194,15 @@ static int decide_overrides(Apply *p)
 
 static void report(const Handover *h, json_object *reply)
 {
-        json_object *rows = json_object_new_array();
+        json_object *rows = json_array();
 
         for (size_t i = 0; i < h->kept.n; i++) {
                 json_object *row = json_push_object(rows);
 
-                json_add_text(row, "wwid", h->kept.items[i].wwid);
-                json_add_string(row, "key", h->kept.items[i].key);
-                json_add_string(row, "value", h->kept.items[i].value);
+                JSON_SET(row, J_TEXT("wwid", h->kept.items[i].wwid), J_STRING("key", h->kept.items[i].key),
+                         J_STRING("value", h->kept.items[i].value));
         }
-        json_add_new(reply, "kept", rows);
-        json_add_int(reply, "pve", 1);
+        JSON_SET(reply, J_VALUE("kept", rows), J_INT("pve", 1));
 }
 
 /* Turns on recheck_wwid. The other files are in place by now, so a failure is only a warning. */
@@ -212,7 +211,7 @@ static void enable_recheck(const Act *a)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (act_enable_recheck(&(Act) { a->host, a->args, a->reply, &why }) < 0)
-                json_add_text(a->reply, "warning", why.text);
+                JSON_SET(a->reply, J_TEXT("warning", why.text));
 }
 
 int act_hand_over(Act *a)
@@ -220,11 +219,11 @@ int act_hand_over(Act *a)
         AUTO(handover_deinit)
         Handover h = { .apply = { .act = a,
                                   .config_name = "multipath-storaged.cfg",
-                                  .differences = json_object_new_array(),
+                                  .differences = json_array(),
                                   .is_real = !a->host->root[0] } };
         bool is_changed = false;
 
-        json_add_new(a->reply, "differences", h.apply.differences);
+        JSON_SET(a->reply, J_VALUE("differences", h.apply.differences));
         TRY(apply_read(&h.apply));
         TRY(decide_settings(&h));
         TRY(decide_overrides(&h.apply));

@@ -20,6 +20,7 @@
 #include "multipath/daemon.h"
 #include "multipath/kmaps.h"
 #include "common/work.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define CLOSE_WAIT_MS 15000
@@ -63,7 +64,7 @@ int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
         uint64_t end = work_now_ms() + CLOSE_WAIT_MS;
 
         for (;;) {
-                AUTO_JSON *all = NULL, *kept = json_object_new_array();
+                AUTO_JSON *all = NULL, *kept = json_array();
                 bool is_pending = false;
                 json_object *luns;
 
@@ -74,12 +75,12 @@ int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
 
                         if (!is_empty_map(lun, wwids))
                                 continue;
-                        json_push(kept, json_object_new_string(act_text(lun, "name")));
+                        json_array_append(kept, json_string(act_text(lun, "name")));
                         if (work_now_ms() < end && try_to_remove(lun))
                                 is_pending = true;
                 }
                 if (!is_pending) {
-                        json_add_new(a->reply, "kept", TAKE(kept));
+                        JSON_SET(a->reply, J_VALUE("kept", TAKE(kept)));
                         *ret = TAKE(all);
                         return 0;
                 }

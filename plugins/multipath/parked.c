@@ -84,7 +84,8 @@ static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
 static int add_name(void *names, int dir, const char *name, uint64_t inode)
 {
         (void) dir, (void) inode;
-        return strlist_adds(names, name);
+        strlist_append(names, name);
+        return 0;
 }
 
 int act_restore_paths(Act *a)

@@ -84,11 +84,9 @@ static int run_hook(const Link *l, const FencingCall *f, const Hook *hook, const
                                NULL };
         struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = HOOK_MS };
         struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = f->host->proc_run(f->host->handle, &proc, &result, err);
+        TRY(f->host->proc_run(f->host->handle, &proc, &result, err));
         AUTO(freep) char *out = result.out;
 
-        if (r < 0)
-                return r;
         if (result.timed_out)
                 return error_set(err, -EIO, MSG(NOT_FINISH, "%s %s did not finish within %d s"), hook->path, verb,
                                  HOOK_MS / 1000);

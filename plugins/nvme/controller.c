@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/proc.h"
 #include "base/try.h"
 #include "common-san/luns.h"
@@ -66,7 +67,8 @@ static int on_controller(void *userdata, int dir, const char *name, uint64_t ino
                 return 0;
         s.is_live = str_eq(get(t, &s, "state", value), "live");
         s.is_ours = make_owner_path(t, s.name, path) == 0 && access(path, F_OK) == 0;
-        return VEC_PUSH(w->sessions, s);
+        VEC_APPEND(w->sessions, s);
+        return 0;
 }
 
 int controller_list(const Target *t, Sessions *ret)
@@ -93,7 +95,8 @@ static int on_namespace(void *userdata, int dir, const char *name, uint64_t inod
                 (void) snprintf(d.volname, sizeof(d.volname), "%.8s%s", prefix ? prefix : "", wwid);
         (void) snprintf(d.link, sizeof(d.link), "/dev/disk/by-id/nvme-%s", d.volname[0] ? wwid : "");
         (void) snprintf(text, sizeof(text), "nvme%un%u", subsystem, number);
-        return luns_add_disk(w->target, text, &d, w->disks);
+        luns_add_disk(w->target, text, &d, w->disks);
+        return 0;
 }
 
 int controller_list_disks(const Target *t, const Session *s, Disks *ret)

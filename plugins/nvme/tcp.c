@@ -11,6 +11,8 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
+
 #define PAGE 1024u /* the size of Connect's data, of the log's header, and of each log entry */
 #define HEADER_MAX 256u
 #define ENTRIES_MAX 4096u
@@ -181,18 +183,18 @@ static const char *trim(char *field, size_t size)
         return field;
 }
 
-static int add_entry(Entry *e, Offers *offers)
+static void add_entry(Entry *e, Offers *offers)
 {
         unsigned port = (unsigned) strtoul(trim(e->port, sizeof(e->port)), NULL, 10);
         Offer o = { 0 };
 
         if (e->transport != TRANSPORT_TCP || e->type != SUBSYSTEM_NVM)
-                return 0;
+                return;
         if (!target_name_is_valid(trim(e->name, sizeof(e->name))) ||
             portal_parse(trim(e->address, sizeof(e->address)), port, &o.portal) < 0)
-                return 0;
+                return;
         memcpy(o.target, e->name, sizeof(o.target));
-        return VEC_PUSH(offers, o);
+        VEC_APPEND(offers, o);
 }
 
 int tcp_discover(Queue *q, Offers *ret)
@@ -208,7 +210,7 @@ int tcp_discover(Queue *q, Offers *ret)
                 Entry e;
 
                 TRY(read_log(q, i, &e));
-                TRY(add_entry(&e, ret));
+                add_entry(&e, ret);
         }
         return 0;
 }

@@ -80,15 +80,13 @@ static void join_grants(const StrList *grants, const StrList *addresses, StrBuf 
 
 static int set_caps(CephCluster *admin, const char *entity, json_object *caps, const char *osd, STORAGED_ERR)
 {
-        AUTO_JSON *command = json_object_new_object(), *list = json_object_new_array();
+        AUTO_JSON *command = json_empty_object(), *list = json_array();
 
-        json_object_object_foreach (caps, service, text)
-                if (json_push(list, json_object_new_string(service)) < 0 ||
-                    json_push(list, str_eq(service, "osd") ? json_object_new_string(osd) : json_object_get(text)) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        JSON_SET(command, J_STRING("prefix", "auth caps"), J_STRING("entity", entity));
-        if (json_add(command, "caps", TAKE(list)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        json_object_object_foreach (caps, service, text) {
+                json_array_append(list, json_string(service));
+                json_array_append(list, str_eq(service, "osd") ? json_object_new_string(osd) : json_object_get(text));
+        }
+        JSON_SET(command, J_STRING("prefix", "auth caps"), J_STRING("entity", entity), J_VALUE("caps", TAKE(list)));
         return ceph_mon_object(admin, command, NULL, err);
 }
 

@@ -406,15 +406,15 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
          */
         s->cluster.is_stale = true;
         TRY(store_open(s, err));
-        r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        r = TRY(ceph_cluster_check_monhost(&s->cluster, fn, userdata));
         if (r == 0)
-                r = logins_report(s, fn, userdata);
+                r = TRY(logins_report(s, fn, userdata));
         if (r == 0)
-                r = store_report_read_only(s, s->pool, fn, userdata);
+                r = TRY(store_report_read_only(s, s->pool, fn, userdata));
         if (r == 0 && s->data_pool)
-                r = store_report_read_only(s, s->data_pool, fn, userdata);
+                r = TRY(store_report_read_only(s, s->data_pool, fn, userdata));
         if (r == 0)
-                r = ceph_fence_report(&s->cluster, fn, userdata);
+                r = TRY(ceph_fence_report(&s->cluster, fn, userdata));
         if (r == 0)
                 r = receive_report(s, fn, userdata, err);
         return r != 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
@@ -426,13 +426,10 @@ static int repair_one(RbdStore *s, const Removal *removal, const Report *to)
         const struct storaged_finding f = {
                 .size = sizeof(f), .code = CODE_UNFINISHED, .severity = "info", .summary = summary
         };
-        int r = finish_removal(s, removal, false, to->err);
+        int r = TRY(finish_removal(s, removal, false, to->err));
 
-        if (r < 0 || r == REMOVAL_E_LEFT) {
-                if (r < 0)
-                        return r;
+        if (r == REMOVAL_E_LEFT)
                 return 0;
-        }
         (void) snprintf(summary, sizeof(summary), "%s the interrupted removal of '%s'", r > 0 ? "undid" : "finished",
                         removal->name);
         return to->fn(to->userdata, &f);

@@ -41,10 +41,10 @@ static int deactivate(const Server *s, const char *name, STORAGED_ERR)
 int disk_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = zfs_find(self, vol, snap, &family, err);
+        int r = TRY(zfs_find(self, vol, snap, &family, err));
 
         (void) mode;
-        return r < 0 || snap ? r : activate(self, vol->name, &(Disk) { 0 }, err);
+        return snap ? r : activate(self, vol->name, &(Disk) { 0 }, err);
 }
 
 int disk_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
@@ -55,10 +55,9 @@ int disk_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
 {
         Disk d = { 0 };
-        int r;
+        int r = TRY(zfs_resize(self, vol, bytes, err));
 
-        r = zfs_resize(self, vol, bytes, err);
-        if (r < 0 || !is_active(self, vol->name))
+        if (!is_active(self, vol->name))
                 return r;
         TRY(activate(self, vol->name, &d, err));
         if (d.bytes < bytes)

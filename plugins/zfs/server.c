@@ -121,7 +121,7 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 
 int server_read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
 {
-        int r = SCRIPT((Server *) z, ret, err, "[ ! -e \"$1\" ] || exec cat \"$1\"", path);
+        int r = TRY(SCRIPT((Server *) z, ret, err, "[ ! -e \"$1\" ] || exec cat \"$1\"", path));
 
         if (r == 0 && !**ret)
                 free(TAKE(*ret));

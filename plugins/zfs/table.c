@@ -4,6 +4,8 @@
 
 #include <ctype.h>
 
+#include "base/alloc.h"
+
 #define LIO_COMPANY 0x001405u
 #define SIMPLE_LUNS 256u /* every initiator can address this many LUNs */
 
@@ -37,9 +39,11 @@ static int add_attribute(Table *t, char *key)
                 return -EBADMSG;
         *attribute++ = '\0';
         value = str_skip(attribute, "udev_path:");
-        if (value)
-                return VEC_PUSH(t, ((Backstore) { key, name + 1, value, LIO_COMPANY, .lun = -1,
-                                                  .is_foreign = !str_skip(key, "iblock_") }));
+        if (value) {
+                VEC_APPEND(t, ((Backstore) { key, name + 1, value, LIO_COMPANY, .lun = -1,
+                                             .is_foreign = !str_skip(key, "iblock_") }));
+                return 0;
+        }
         b = find_key(t, key);
         if (b)
                 (void) sscanf(attribute, "wwn/company_id:%8x", &b->company);

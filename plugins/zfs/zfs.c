@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "common-san/attempt.h"
@@ -61,11 +62,9 @@ DEFINE_CLEANUP(void *, stop)
 
 static int start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self, STORAGED_ERR)
 {
-        AUTO(stopp) void *self = calloc(1, sizeof(Server));
+        AUTO(stopp) void *self = xcalloc(1, sizeof(Server));
         Server *s = self;
 
-        if (!s)
-                return error_oom(err);
         TRY(zfs_init(&s->zfs, host, &disk_access, config, err));
         TRY(target_new(host, &san_transport, config, &s->target, err));
         TRY(read_properties(s, err));
@@ -78,9 +77,9 @@ static int start(const struct storaged_host *host, const struct storaged_config 
 static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
 {
         AUTO(stopp) void *self = NULL;
-        int r = start(host, config, &self, err);
+        int r = TRY(start(host, config, &self, err));
 
-        return r < 0 || storaged_config_get_bool(config, "disable") ? r : server_check_provider(self, err);
+        return storaged_config_get_bool(config, "disable") ? r : server_check_provider(self, err);
 }
 
 /* --- activating the storage and reporting its status */

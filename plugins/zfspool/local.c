@@ -11,6 +11,7 @@
 #include <sys/ioctl.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common/open-files.h"
 
 #define GET_VOLUME_NAME _IOR(0x12, 125, char[ZFS_NAME_MAX])
@@ -58,7 +59,7 @@ static int find_device(const char *full, char ret[static PATH_MAX])
                 return -ENOMEM;
         for (size_t i = 0; r == 0 && i < found.gl_pathc; i++) {
                 (void) snprintf(ret, PATH_MAX, "/dev%s", strrchr(found.gl_pathv[i], '/'));
-                r = is_device_of(ret, full);
+                r = TRY(is_device_of(ret, full));
         }
         return r;
 }
@@ -73,9 +74,9 @@ static int check_device(const char *path, const char *full, STORAGED_ERR)
 {
         AUTO(open_files_deinit) OpenFiles files = { 0 };
         AUTO(closep) int fd = open(path, O_RDONLY | O_EXCL | O_CLOEXEC);
-        int r = open_files_read(&files, err);
+        int r = TRY(open_files_read(&files, err));
 
-        return r == 0 && (fd < 0 || open_files_has_disk(&files, path)) ? refuse_used(full, err) : r;
+        return fd < 0 || open_files_has_disk(&files, path) ? refuse_used(full, err) : r;
 }
 
 int local_check_unused(const char *full, STORAGED_ERR)
@@ -123,9 +124,9 @@ const char *local_get_mountpoint(Local *l)
 static int mount_at(Zfs *z, const char *path, const char *full, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = ZFS_READ(z, &text, err, "list", "-Ho", "mountpoint,mounted", full);
+        int r = TRY(ZFS_READ(z, &text, err, "list", "-Ho", "mountpoint,mounted", full));
 
-        if (r < 0 || str_eq(text, ZFS_WORD("%s\tyes\n", path)))
+        if (str_eq(text, ZFS_WORD("%s\tyes\n", path)))
                 return r;
         text[strcspn(text, "\t")] = '\0';
         if (!str_eq(text, path))
@@ -179,7 +180,7 @@ static int publish(Zfs *z, const char *name, bool is_filesystem, int state, STOR
 
 static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
 {
-        int r = d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err);
+        int r = TRY(d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err));
 
         /* Remove the mount point, because ZFS does so only if ZFS itself has unmounted the file system. */
         if (r == 0 && d->is_filesystem)

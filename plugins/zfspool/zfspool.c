@@ -4,6 +4,7 @@
  */
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common/work.h"
 #include "zfspool/send.h"
@@ -20,11 +21,9 @@ static int check_config(const struct storaged_host *host, const struct storaged_
 
 static int start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self, STORAGED_ERR)
 {
-        AUTO(freep) Local *l = calloc(1, sizeof(*l));
+        AUTO(freep) Local *l = xcalloc(1, sizeof(*l));
         const char *mountpoint = storaged_config_get(config, "mountpoint");
 
-        if (!l)
-                return error_oom(err);
         TRY(zfs_init(&l->zfs, host, &local_access, config, err));
         (void) snprintf(l->zfs.device_dir, sizeof(l->zfs.device_dir), "/dev/zvol/%s", l->zfs.dataset);
         (void) snprintf(l->mountpoint, sizeof(l->mountpoint), "%s%s", mountpoint ? "" : "/",
@@ -129,10 +128,10 @@ static int path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t re
 static int activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = zfs_find(self, vol, snap, &family, err);
+        int r = TRY(zfs_find(self, vol, snap, &family, err));
 
         (void) mode;
-        return r < 0 || snap ? r : local_access.publish(self, vol->name, zfs_is_subvol(vol), 0, err);
+        return snap ? r : local_access.publish(self, vol->name, zfs_is_subvol(vol), 0, err);
 }
 
 /*
@@ -150,14 +149,14 @@ static int scan(const struct storaged_host *host, const struct storaged_config *
                 void *userdata, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = zfs_exec(ZFS_ARGS("zfs", "list", "-Ho", "name", "-t", "filesystem"), &text, err);
+        int r = TRY(zfs_exec(ZFS_ARGS("zfs", "list", "-Ho", "name", "-t", "filesystem"), &text, err));
 
         (void) host, (void) args;
         for (char *rest = text; r == 0 && rest && *rest;) {
                 const char *name = strsep(&rest, "\n");
 
                 if (!strstr(name, "/subvol-") && !strstr(name, "/basevol-") && !strstr(name, "/" ZFS_TEMPORARY))
-                        r = fn(userdata, &(struct storaged_pair) { "pool", name }, 1);
+                        r = TRY(fn(userdata, &(struct storaged_pair) { "pool", name }, 1));
         }
         return r;
 }

@@ -11,6 +11,7 @@
 #include "access/rights.h"
 #include "access/users-check.h"
 #include "base/log.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static int parse_users(const char *text, size_t len, void **ret)
@@ -213,11 +214,11 @@ bool access_may_manage_user(Core *c, const char *caller, Privileges any, const c
 
 json_object *access_privileges_to_json(Privileges set, Privileges ones)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
 
         for (unsigned i = 0; i < N_PRIVILEGES; i++)
-                if ((set & PRIV(i)) && json_add_bool01(o, privilege_names[i], ones & PRIV(i)) < 0)
-                        return NULL;
+                if ((set & PRIV(i)))
+                        JSON_SET(o, J_BOOL01(privilege_names[i], ones & PRIV(i)));
         return TAKE(o);
 }
 
@@ -253,7 +254,7 @@ json_object *access_get_capabilities(Core *c, const char *caller)
                 { "vms", "/vms", "VM.* Permissions.*", true },
         };
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         const UserConfig *u = access_get_users(c);
 
         if (u && rights_list_paths(u, &paths) < 0)
@@ -264,8 +265,7 @@ json_object *access_get_capabilities(Core *c, const char *caller)
                 if (areas[i].has_pools)
                         has |= collect_below(u, caller, &paths, "/pool");
                 has &= privileges_matching(areas[i].patterns);
-                if (json_add_new(o, areas[i].key, access_privileges_to_json(has, has)) < 0)
-                        return NULL;
+                JSON_SET(o, J_VALUE(areas[i].key, json_checked(access_privileges_to_json(has, has))));
         }
         return TAKE(o);
 }
@@ -309,9 +309,8 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
 int job_edit_users(Job *j, users_edit_fn edit, void *data, struct storaged_error *err)
 {
         UsersEdit e = { edit, data };
-        int r = job_edit_file(j, &users_file, edit_users, &e, err);
+        int r = TRY(job_edit_file(j, &users_file, edit_users, &e, err));
 
-        if (r >= 0)
-                job_login_store_sessions(j);
+        job_login_store_sessions(j);
         return r;
 }

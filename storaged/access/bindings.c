@@ -3,6 +3,8 @@
 
 #include "access/names.h"
 #include "access/rights.h"
+#include "base/alloc.h"
+#include "base/try.h"
 
 static const char *make_path(const char *id, char ret[static ACL_PATH_MAX])
 {
@@ -79,10 +81,10 @@ static int move_acls(UserConfig *u, const char *from, const char *to, bool keeps
         int r = 0;
 
         (void) make_path(from, old_path);
-        for (size_t i = 0; r >= 0 && i < u->acls.n; i++)
+        for (size_t i = 0; i < u->acls.n; i++)
                 if (str_eq(((const Acl *) u->acls.items[i])->path, old_path))
-                        r = VEC_PUSH(&found, u->acls.items[i]);
-        for (size_t i = 0; r >= 0 && i < found.n; i++) {
+                        VEC_APPEND(&found, u->acls.items[i]);
+        for (size_t i = 0; i < found.n; i++) {
                 const Acl *old = found.items[i];
                 Acl *moved = users_ensure_acl(u, make_path(to, new_path), old->subject, old->role);
 
@@ -182,9 +184,9 @@ static const char *choose_binding(const UserConfig *u, const Guest *guest, const
 static int follow_rename(UserConfig *u, const char *old_name, const Guest *g)
 {
         const bool is_free = guest_id_is_valid(g->id) && !is_number(g->id) && !users_name_guest(u, g->id);
-        int r = move_rights(u, old_name, is_free ? g->id : g->uuid, false);
+        int r = TRY(move_rights(u, old_name, is_free ? g->id : g->uuid, false));
 
-        return r >= 0 && is_free ? set_binding(u, g->id, g->uuid) : r;
+        return is_free ? set_binding(u, g->id, g->uuid) : r;
 }
 
 bool bindings_are_current(const UserConfig *u, const KnownGuests *guests)

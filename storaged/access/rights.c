@@ -33,11 +33,9 @@ static bool cut_last_part(char *path)
 
 static Place *ensure_place(UserConfig *u, const char *prefix, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s%s", prefix, name);
         Place *first, *place;
 
-        if (str_printf(&path, "%s%s", prefix, name) < 0)
-                return NULL;
         first = place = records_ensure(&u->places, path, sizeof(*place));
         while (place && !place->parent && cut_last_part(path)) {
                 Place *parent = records_ensure(&u->places, path, sizeof(*parent));
@@ -96,8 +94,10 @@ static int index_members(UserConfig *u, const Place *pool, const char *prefix, c
                 if (!group_id_is_valid(members->items[i]))
                         continue;
                 member = ensure_place(u, prefix, members->items[i]);
-                if (!member || (member->pools.n < max_pools && VEC_PUSH(&member->pools, pool) < 0))
+                if (!member)
                         return -ENOMEM;
+                if (member->pools.n < max_pools)
+                        VEC_APPEND(&member->pools, pool);
         }
         return 0;
 }

@@ -5,10 +5,12 @@
  */
 #include "access/users-check.h"
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "access/names.h"
 #include "base/textfile.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define BLANKS " \t\v\f"
@@ -59,7 +61,8 @@ static int check_user(const Check *c, const char *id)
         if (earlier > 0 &&
             ignored_add(c->ignored, earlier, MSG(LINE_REPLACES_USER, "line %u replaces this user"), c->line) < 0)
                 return -ENOMEM;
-        return json_add_uint(c->user_lines, id, c->line);
+        JSON_SET(c->user_lines, J_UINT(id, c->line));
+        return 0;
 }
 
 static int check_line(const Check *c, char *rest)
@@ -92,13 +95,13 @@ static int check_line(const Check *c, char *rest)
 int users_check(const char *text, size_t len, const UserConfig *u, IgnoredLines *ignored)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        AUTO_JSON *user_lines = json_object_new_object();
+        AUTO_JSON *user_lines = json_empty_object();
         Check c = { u, user_lines, ignored, 1 };
         size_t n_invalid = 0;
         int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
 
         for (; r >= 0 && c.line <= file.n_lines; c.line++) {
-                AUTO(freep) char *copy = strndup(file.lines[c.line - 1].s, file.lines[c.line - 1].len);
+                AUTO(freep) char *copy = xstrndup(file.lines[c.line - 1].s, file.lines[c.line - 1].len);
 
                 if (n_invalid < u->ignored.n && u->ignored.items[n_invalid] == c.line) {
                         n_invalid++;
@@ -106,7 +109,7 @@ int users_check(const char *text, size_t len, const UserConfig *u, IgnoredLines 
                                 ignored, c.line,
                                 MSG(INVALID_UNKNOWN_LINE, "invalid or unknown line; it is kept, but has no effect"));
                 } else {
-                        r = copy ? check_line(&c, copy) : -ENOMEM;
+                        r = check_line(&c, copy);
                 }
         }
         return r;

@@ -5,6 +5,8 @@
  */
 #include "access/users.h"
 
+#include "base/alloc.h"
+
 static void add_plain(StrBuf *to, const char *text)
 {
         strbuf_addf(to, "%s:", text ? text : "");
@@ -125,16 +127,18 @@ static int collect_subject(const Records *acls, size_t start, bool *is_done, Rec
                 strbuf_addf(&roles, "%s%s", i > start ? "," : "", acl->role);
                 is_done[i] = true;
         }
-        if (strbuf_error(&roles) < 0 || str_printf(&id, "%s %d %s %s", first->path, first->propagates, roles.data,
-                                                   first->record.rest ? first->record.rest : "") < 0)
+        if (strbuf_error(&roles) < 0)
                 return -ENOMEM;
+        id = xasprintf("%s %d %s %s", first->path, first->propagates, roles.data,
+                       first->record.rest ? first->record.rest : "");
         /* Paths are ordered as a tree: /a, /a/b, /a-b. */
         for (char *p = id; *p != ' '; p++)
                 if (*p == '/')
                         *p = '!';
         line = records_ensure(lines, id, sizeof(*line));
-        if (!line || record_set_text(&line->roles, roles.data) < 0)
+        if (!line)
                 return -ENOMEM;
+        record_set_text(&line->roles, roles.data);
         line->first = first;
         return members_set(&line->subjects, first->subject, true);
 }

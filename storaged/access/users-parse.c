@@ -10,6 +10,7 @@
 #include <ctype.h>
 
 #include "access/names.h"
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/textfile.h"
 #include "base/try.h"
@@ -72,8 +73,9 @@ static int read_record(Record *record, const Line *line, char *comment)
         if (!record)
                 return -ENOMEM;
         if (comment && comment[0])
-                TRY(record_set_text(&record->comment, decode(comment)));
-        return record_set_text(&record->rest, line->rest);
+                record_set_text(&record->comment, decode(comment));
+        record_set_text(&record->rest, line->rest);
+        return 0;
 }
 
 static int read_members(StrList *members, char *list)
@@ -103,10 +105,10 @@ static int read_user(UserConfig *u, const Line *line)
         user = users_ensure_user(u, f[0]);
         if (!user)
                 return -ENOMEM;
-        TRY(record_set_text(&user->firstname, decode(f[3])));
-        TRY(record_set_text(&user->lastname, decode(f[4])));
-        TRY(record_set_text(&user->email, f[5]));
-        TRY(record_set_text(&user->keys, f[7]));
+        record_set_text(&user->firstname, decode(f[3]));
+        record_set_text(&user->lastname, decode(f[4]));
+        record_set_text(&user->email, f[5]);
+        record_set_text(&user->keys, f[7]);
         user->is_enabled = is_set(f[1]);
         user->expire = expire;
         return read_record(&user->record, line, f[6]);
@@ -284,9 +286,10 @@ static int keep_unknown(UserConfig *u, const TextFile *file, const bool *is_know
                         kept = &u->tail;
                 if (is_known[i] || line->len == 0)
                         continue;
-                if (strlist_add(kept, line->s, line->len) < 0 ||
-                    (line->s[strspn(line->s, BLANKS)] != '#' && VEC_PUSH(&u->ignored, (unsigned) i + 1) < 0))
+                if (strlist_add(kept, line->s, line->len) < 0)
                         return -ENOMEM;
+                if (line->s[strspn(line->s, BLANKS)] != '#')
+                        VEC_APPEND(&u->ignored, (unsigned) i + 1);
         }
         return 0;
 }
@@ -306,7 +309,7 @@ int users_parse(const char *text, size_t len, UserConfig **ret)
                  */
                 return -EBADMSG;
         is_known = calloc(file.n_lines + 1, sizeof(*is_known));
-        r = is_known ? users_new(&u) : -ENOMEM;
+        r = TRY(is_known ? users_new(&u) : -ENOMEM);
         for (unsigned pass = 0; pass < N_PASSES; pass++)
                 for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
                         if (!is_known[i]) {
@@ -314,7 +317,7 @@ int users_parse(const char *text, size_t len, UserConfig **ret)
                                 is_known[i] = r == 0;
                         }
         if (r >= 0)
-                r = keep_unknown(u, &file, is_known);
+                r = TRY(keep_unknown(u, &file, is_known));
         if (r < 0)
                 return r;
         *ret = TAKE(u);

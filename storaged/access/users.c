@@ -46,8 +46,9 @@ void *records_ensure(Records *records, const char *id, size_t size)
         if (records_locate(records, id, &i))
                 return records->items[i];
         record = calloc(1, size + len + 1);
-        if (!record || VEC_PUSH(records, NULL) < 0)
+        if (!record)
                 return NULL;
+        VEC_APPEND(records, NULL);
         record->id = memcpy((char *) record + size, id, len);
         (void) memmove(records->items + i + 1, records->items + i, (records->n - 1 - i) * sizeof(void *));
         records->items[i] = record;
@@ -71,18 +72,14 @@ static void records_deinit(Records *records, void (*free_item)(void *item))
         VEC_DEINIT(records);
 }
 
-int record_set_text(char **field, const char *value)
+void record_set_text(char **field, const char *value)
 {
         char *copy = NULL;
 
-        if (value && value[0]) {
-                copy = strdup(value);
-                if (!copy)
-                        return -ENOMEM;
-        }
+        if (value && value[0])
+                copy = xstrdup(value);
         free(*field);
         *field = copy;
-        return 0;
 }
 
 static void record_free(Record *record)
@@ -158,9 +155,9 @@ static void place_free(void *item)
 
 int users_new(UserConfig **ret)
 {
-        AUTO(users_freep) UserConfig *u = calloc(1, sizeof(*u));
+        AUTO(users_freep) UserConfig *u = xcalloc(1, sizeof(*u));
 
-        if (!u || !users_ensure_user(u, ROOT_USER))
+        if (!users_ensure_user(u, ROOT_USER))
                 return -ENOMEM;
         for (const BuiltinRole *builtin = builtin_roles; builtin->name; builtin++) {
                 Role *role = records_ensure(&u->roles, builtin->name, sizeof(*role));
@@ -222,9 +219,9 @@ Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, cons
         acl = records_ensure(&u->acls, id, sizeof(*acl));
         if (!acl)
                 return NULL;
-        if (record_set_text(&acl->path, path) < 0 || record_set_text(&acl->subject, subject) < 0 ||
-            record_set_text(&acl->role, role) < 0)
-                return NULL;
+        record_set_text(&acl->path, path);
+        record_set_text(&acl->subject, subject);
+        record_set_text(&acl->role, role);
         return acl;
 }
 

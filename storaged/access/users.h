@@ -92,7 +92,7 @@ void *records_find(const Records *records, const char *id);
 /* Finds the object, or adds a zeroed one of that size. NULL: out of memory. */
 void *records_ensure(Records *records, const char *id, size_t size);
 /* Replaces a text of an object with a copy of `value`; NULL and "" clear it. */
-int record_set_text(char **field, const char *value);
+void record_set_text(char **field, const char *value);
 
 /* Creates a configuration that has only root@pam and the built-in roles. */
 int users_new(UserConfig **ret);

@@ -10,9 +10,11 @@
 #include "access/access.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/job.h"
 #include "core/module.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 
@@ -121,16 +123,13 @@ static int cut_page(Page *p, const Reply *reply)
 /* Adds the details to the next batch of rows. Returns 1 if there may be more rows. */
 static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
 {
-        AUTO_JSON *rows = json_object_new_array(), *row = NULL;
-        int n, more = 1;
+        AUTO_JSON *rows = json_array(), *row = NULL;
+        int more = 1;
 
         while (json_count_rows(rows) < BATCH_ROWS && (more = json_scan_parse_next(s, &row)) > 0)
-                if (json_push(rows, TAKE(row)) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        n = MODULE_CALL(add_volume_details, 0, j, request_get(p->request, "storage"), details_of(p->request), rows,
-                        err);
-        if (n < 0)
-                return n;
+                json_array_append(rows, TAKE(row));
+        TRY(MODULE_CALL(add_volume_details, 0, j, request_get(p->request, "storage"), details_of(p->request), rows,
+                        err));
         details_hide_guests(p->request, rows);
         for (size_t i = 0; i < json_count_rows(rows); i++)
                 jsonw_tree(&p->answer, json_get_row(rows, i));
@@ -190,7 +189,7 @@ static void list_page(Request *r)
 {
         AUTO_JSON *args = params_to_args(&r->params, r->route->params);
         VolumeCall call = { .op = VOLUME_LIST, .storage = request_get(r, "storage"), .args = args, .user = r->user };
-        Page *p = args ? calloc(1, sizeof(*p)) : NULL;
+        Page *p = args ? xcalloc(1, sizeof(*p)) : NULL;
 
         if (!p) {
                 request_fail(r, -ENOMEM, NULL);

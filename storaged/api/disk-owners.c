@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "api/disk-owners.h"
 
+#include "base/alloc.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -10,7 +11,6 @@ enum disk_right disk_owners_get_right(const Request *r, const char *storage, con
 
         if (!r->disk_rights || !volname)
                 return DISK_RIGHT_NONE;
-        if (str_printf(&volid, "%s:%s", storage, volname_canonical(volname)) < 0)
-                return DISK_RIGHT_DENIED;
+        volid = xasprintf("%s:%s", storage, volname_canonical(volname));
         return (enum disk_right) json_get_uint(r->disk_rights, volid, DISK_RIGHT_NONE);
 }

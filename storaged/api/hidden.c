@@ -19,6 +19,7 @@
 #include "core/config/config.h"
 #include "core/job/upid.h"
 #include "core/module.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
@@ -300,8 +301,7 @@ static bool prune_members(View v, json_object *o, bool is_kept)
                 const bool is_sentence = is_text && (str_eq(key, "t") || strchr(json_object_get_string(value), ' '));
                 if (is_sentence && !IS_ONE_OF(key, "object", "id", "path")) {
                         drop_message(o, key);
-                        if (json_add_string(o, key, HIDDEN_TEXT) < 0)
-                                return true;
+                        JSON_SET(o, J_STRING(key, HIDDEN_TEXT));
                 } else if (is_kept || (json_object_is_type(value, json_type_object) && !str_eq(key, "object"))) {
                         json_object_object_del(o, key);
                 } else {

@@ -35,7 +35,6 @@ static int check_privilege(const Request *r, const Permission *p, struct storage
 static int check_path(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
-        int n;
 
         if (str_eq(r->user, ROOT_USER))
                 return 0;
@@ -45,9 +44,7 @@ static int check_path(const Request *r, struct storaged_error *err)
                                                  "this is not available with an API token; log in as a user"));
         if (p->kind == PERMISSION_PUBLIC)
                 return 0;
-        n = access_check_caller(r->core, r->user, err);
-        if (n < 0)
-                return n;
+        TRY(access_check_caller(r->core, r->user, err));
         switch (p->kind) {
         case PERMISSION_USER:
         case PERMISSION_FILTERED:
@@ -184,9 +181,9 @@ int permission_to_json(const Permission *p, bool allows_tokens, json_object *to)
                 if (p->any & PRIV(i))
                         json_array_append(any, json_string(privilege_names[i]));
         TRY(strbuf_error(&text));
-        TRY(json_add_string(to, "permission", text.data));
-        return json_add(to, "access",
-                        JSON_OBJECT(J_STRING("kind", kinds[p->kind].name), J_STRING("path", p->path),
-                                    J_VALUE("any", TAKE(any)), J_BOOL01("conditional", p->check != NULL),
-                                    J_BOOL01("tokens", allows_tokens)));
+        JSON_SET(to, J_STRING("permission", text.data),
+                 J_VALUE("access", JSON_OBJECT(J_STRING("kind", kinds[p->kind].name), J_STRING("path", p->path),
+                                               J_VALUE("any", TAKE(any)), J_BOOL01("conditional", p->check != NULL),
+                                               J_BOOL01("tokens", allows_tokens))));
+        return 0;
 }

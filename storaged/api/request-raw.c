@@ -37,10 +37,9 @@ void request_reply_raw(Request *r, int status, const char *content_type, const v
 
 void request_name_attachment(Request *r, const char *name)
 {
-        AUTO(freep) char *value = NULL;
+        AUTO(freep) char *value = xasprintf("attachment; filename=\"%s\"", name);
 
-        if (str_printf(&value, "attachment; filename=\"%s\"", name) >= 0)
-                (void) request_add_header(r, "Content-Disposition", value); /* without it the browser picks a name */
+        (void) request_add_header(r, "Content-Disposition", value); /* without it the browser picks a name */
 }
 
 void request_reply_log_file(Request *r, const char *text, size_t len)

@@ -10,9 +10,11 @@
 
 #include "access/access.h"
 #include "access/login.h"
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 /* Skips slashes and "." parts; returns the length of the part that follows. */
@@ -89,11 +91,10 @@ int storage_permit_paths(const Request *r, struct storaged_error *err)
 {
         /* These parameters make more of an existing storage's directory accessible. */
         bool widens = request_get(r, "content-dirs") || request_get(r, "content");
-        int n = 0;
 
-        for (const char *const *key = path_keys; n >= 0 && *key; key++)
-                n = permit_path(r, *key, get_path(r, *key, widens), err);
-        return n;
+        for (const char *const *key = path_keys; *key; key++)
+                TRY(permit_path(r, *key, get_path(r, *key, widens), err));
+        return 0;
 }
 
 static int permit_target(Job *j, const Request *r, const char *key, const char *path, struct storaged_error *err)
@@ -112,26 +113,24 @@ static int permit_target(Job *j, const Request *r, const char *key, const char *
 static int permit_targets(Job *j, const Request *r, const char *key, struct storaged_error *err)
 {
         const char *dirs = request_get(r, "content-dirs"), *borrowed = get_path(r, key, dirs != NULL);
-        AUTO(freep) char *path = borrowed ? strdup(borrowed) : NULL;
+        AUTO(freep) char *path = xstrdup(borrowed);
         AUTO(strlist_deinit) StrList entries = STRLIST_INIT;
-        int n;
 
         if (!borrowed)
                 return 0;
-        if (!path || strlist_split(&entries, dirs ?: "", ",; ") < 0)
+        if (strlist_split(&entries, dirs ?: "", ",; ") < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        n = permit_target(j, r, key, path, err);
-        for (size_t i = 0; n >= 0 && i < entries.n; i++) {
+        TRY(permit_target(j, r, key, path, err));
+        for (size_t i = 0; i < entries.n; i++) {
                 const char *equals = strchr(entries.items[i], '=');
                 AUTO(freep) char *below = NULL;
 
                 if (!equals || str_skip(equals, "=../"))
                         continue; /* the core refuses such entries as invalid */
-                n = str_printf(&below, "%s/%s", path, equals + 1);
-                if (n >= 0)
-                        n = permit_target(j, r, "content-dirs", below, err);
+                below = xasprintf("%s/%s", path, equals + 1);
+                TRY(permit_target(j, r, "content-dirs", below, err));
         }
-        return n;
+        return 0;
 }
 
 int job_permit_storage_links(Job *j, const Request *r, struct storaged_error *err)
@@ -153,10 +152,10 @@ json_object *storage_to_listed_row(const Request *r, const StorageConfig *s)
         /*
          * For an unknown storage type, show only the common properties, because any other property may be a password.
          */
-        row = json_object_new_object();
+        row = json_empty_object();
         for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
-                if (json_get(all, common[i]) && json_add(row, common[i], json_object_get(json_get(all, common[i]))) < 0)
-                        return NULL;
+                if (json_get(all, common[i]))
+                        json_set_or_null(row, common[i], json_object_get(json_get(all, common[i])));
         return TAKE(row);
 }
 

@@ -9,6 +9,7 @@
 #include "api/disk-owners.h"
 #include "core/config/config.h"
 #include "core/problem/problem.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
@@ -106,13 +107,13 @@ static bool sees_all_volumes(const Request *r)
 static json_object *filter(const Request *r, json_object *rows, shows_fn shows)
 {
         size_t n = json_object_is_type(rows, json_type_array) ? json_object_array_length(rows) : 0;
-        AUTO_JSON *shown = json_object_new_array();
+        AUTO_JSON *shown = json_array();
 
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                if (shows(r, row) && json_push(shown, json_object_get(row)) < 0)
-                        return NULL;
+                if (shows(r, row))
+                        json_array_append(shown, json_object_get(row));
         }
         return TAKE(shown);
 }

@@ -76,10 +76,11 @@ static void drop_changed(void *userdata, const char *path)
         (void) userdata;
         cache.is_subscribed |= !path;
         cache.n_changes++;
-        if (!path || str_printf(&key, "%s" SEEN_SUFFIX, path) < 0) {
+        if (!path) {
                 drop_all();
                 return;
         }
+        key = xasprintf("%s" SEEN_SUFFIX, path);
         drop(strmap_get(&cache.by_key, path));
         drop(strmap_get(&cache.by_key, key));
         key[strlen(path) + 1] = '\0';
@@ -255,7 +256,7 @@ static void cache_put(Lookup *l, int result, const char *data, size_t len)
         if (!l->key || (result < 0 && result != -ENOENT))
                 return;
         (void) pthread_mutex_lock(&cache.mutex);
-        e = l->n_changes == cache.n_changes && !strmap_get(&cache.by_key, l->key) ? calloc(1, sizeof(*e)) : NULL;
+        e = l->n_changes == cache.n_changes && !strmap_get(&cache.by_key, l->key) ? xcalloc(1, sizeof(*e)) : NULL;
         if (e) {
                 *e = (Entry) { .key = TAKE(l->key), .data = result < 0 ? NULL : copy_data(data, len), .len = len };
                 strmap_add(&cache.by_key, &e->by_key, e->key, e);
@@ -297,7 +298,7 @@ static int list(int (*list_dir)(const char *path, StrList *ret), const char *pat
         int r = cache_get(path, "/", &l, &names, &len);
 
         for (size_t at = 0; r == 0 && at < len; at += strlen(names + at) + 1)
-                r = strlist_adds(ret, names + at);
+                strlist_append(ret, names + at);
         if (r <= 0)
                 return r;
         r = list_dir(path, ret);

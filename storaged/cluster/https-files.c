@@ -42,9 +42,8 @@ void https_file_deinit(HttpsFile *f)
 
 static int read_text(const char *dir, const char *name, char **ret)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/%s", dir, name);
 
-        path = xasprintf("%s/%s", dir, name);
         return fs_read_file(path, 2 * HTTPS_PEM_MAX, ret, NULL);
 }
 
@@ -153,7 +152,7 @@ static int write_pair(const char *dir, const char *name, const X509Pair *p, stru
         if (r >= 0 && p->key)
                 r = gnutls_x509_privkey_export2(p->key, GNUTLS_X509_FMT_PEM, &key);
         if (r >= 0)
-                r = str_printf(&text, "%s%s", (char *) cert.data, key.data ? (char *) key.data : "");
+                text = xasprintf("%s%s", (char *) cert.data, key.data ? (char *) key.data : "");
         if (key.data)
                 explicit_bzero(key.data, key.size);
         gnutls_free(key.data);
@@ -186,46 +185,46 @@ static int get_own_ca(HttpsFile *ca, const char *dir, struct storaged_error *err
         return write_pair(dir, OWN_CA, &ca->pair, err);
 }
 
-static int add_name(StrList *names, const char *name)
+static void add_name(StrList *names, const char *name)
 {
-        return names->n >= NAMES_MAX || strlist_has(names, name) ? 0 : strlist_adds(names, name);
+        if (!(names->n >= NAMES_MAX || strlist_has(names, name)))
+                strlist_append(names, name);
 }
 
 /*
  * Adds the machine's current names and addresses to the names for a new certificate. A later change of them does not
  * cause a new certificate, because they change often, and clients may have pinned the certificate's fingerprint.
  */
-static int add_machine_names(StrList *names)
+static void add_machine_names(StrList *names)
 {
         char text[HOSTNAME_SIZE];
         struct ifaddrs *all;
-        int r = add_name(names, "localhost");
+
+        add_name(names, "localhost");
 
         hostname_get_full(text);
-        if (r >= 0 && strchr(text, '.'))
-                r = add_name(names, text);
+        if (strchr(text, '.'))
+                add_name(names, text);
         if (getifaddrs(&all) < 0)
-                return r;
-        for (const struct ifaddrs *a = all; a && r >= 0; a = a->ifa_next)
+                return;
+        for (const struct ifaddrs *a = all; a; a = a->ifa_next)
                 if (a->ifa_addr &&
                     getnameinfo(a->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
                                 NI_NUMERICHOST) == 0 &&
                     !strchr(text, '%'))
-                        r = add_name(names, text);
+                        add_name(names, text);
         freeifaddrs(all);
-        return r;
 }
 
 static int make_own(const char *dir, const X509Pair *ca, const StrList *required, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(x509_pair_deinit) X509Pair own = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < required->n; i++)
-                r = add_name(&names, required->items[i]);
-        if (r < 0 || add_machine_names(&names) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        for (size_t i = 0; i < required->n; i++)
+                add_name(&names, required->items[i]);
+        add_machine_names(&names);
         r = x509_make_key(&own.key);
         if (r >= 0)
                 r = x509_make_server(&own, ca, &names);

@@ -81,8 +81,8 @@ static int shake_hands(Connection *c, PinnedCall *call)
         if (r < 0)
                 return r;
         chain = gnutls_certificate_get_peers(c->session, &n);
-        r = n > 0 ? gnutls_fingerprint(GNUTLS_DIG_SHA256, chain, digest, &size) : GNUTLS_E_NO_CERTIFICATE_FOUND;
-        for (size_t i = 0; r >= 0 && i < size; i++)
+        r = TRY(n > 0 ? gnutls_fingerprint(GNUTLS_DIG_SHA256, chain, digest, &size) : GNUTLS_E_NO_CERTIFICATE_FOUND);
+        for (size_t i = 0; i < size; i++)
                 (void) sprintf(call->found + 3 * i, i + 1 < size ? "%02X:" : "%02X", digest[i]);
         return r;
 }

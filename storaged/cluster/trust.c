@@ -43,9 +43,7 @@ int trust_new(Trust **ret, const char *dir)
 {
         AUTO(trust_freep) Trust *t = xcalloc(1, sizeof(*t));
 
-        t->dir = strdup(dir);
-        if (!t->dir)
-                return -ENOMEM;
+        t->dir = xstrdup(dir);
         *ret = TAKE(t);
         return 0;
 }
@@ -133,7 +131,8 @@ static Known *find(Trust *t, const char *node)
         if (strlen(node) >= sizeof(k.node))
                 return NULL;
         (void) memcpy(k.node, node, strlen(node) + 1);
-        return VEC_PUSH(&t->known, k) < 0 ? NULL : &t->known.items[t->known.n - 1];
+        VEC_APPEND(&t->known, k);
+        return &t->known.items[t->known.n - 1];
 }
 
 void trust_keep(Trust *t, const StrList *nodes)

@@ -133,9 +133,8 @@ static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT, texts = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool has_all;
-        int r;
+        int r = schema_set_plugin_dir(c->schema, o->plugin_dir);
 
-        r = schema_set_plugin_dir(c->schema, o->plugin_dir);
         if (r < 0)
                 return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(list_plugins(o->plugin_dir, &paths, err));

@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/str.h"
 #include "wire/json.h"
@@ -76,7 +77,10 @@ int capabilities_of(json_object *description, char **ret)
         }
         for (size_t i = 0; i < json_object_array_length(words); i++)
                 strbuf_addf(&text, "%s%s", i ? " " : "", json_object_get_string(json_object_array_get_idx(words, i)));
-        return strbuf_error(&text) < 0 ? -ENOMEM : str_printf(ret, "%s", text.data ? text.data : "");
+        if (strbuf_error(&text) < 0)
+                return -ENOMEM;
+        *ret = xasprintf("%s", text.data ? text.data : "");
+        return 0;
 }
 
 static int find(const char *word, size_t len)

@@ -49,7 +49,8 @@ int guest_process_get_start(pid_t pid, char **ret)
         /* A zombie has ended only if it has no other threads, because those may still be writing. */
         if (strchr("ZX", fields.items[0][0]) && atoi(fields.items[STAT_THREADS]) <= 1)
                 return -ESRCH;
-        return str_printf(ret, "%.36s/%s", boot, fields.items[STAT_START]);
+        *ret = xasprintf("%.36s/%s", boot, fields.items[STAT_START]);
+        return 0;
 }
 
 uint64_t guest_process_get_written(pid_t pid)
@@ -193,7 +194,8 @@ static int add_process(pid_t pid, const char *root, json_object *rows)
         if (!belongs_to(pid, row, root))
                 return 0;
         JSON_SET(row, J_INT("pid", pid), J_STRING("started", start));
-        return json_push(rows, TAKE(row));
+        json_array_append(rows, TAKE(row));
+        return 0;
 }
 
 typedef struct Listing {
@@ -217,7 +219,7 @@ int guest_process_list_qemu(const char *root, json_object *rows)
 
 bool guest_process_any_qemu(const char *root)
 {
-        AUTO_JSON *rows = root[0] ? json_object_new_array() : NULL;
+        AUTO_JSON *rows = root[0] ? json_array() : NULL;
 
         return procfs_each_process(add_if_qemu, &(Listing) { root, rows }) != 0 || json_count_rows(rows) > 0;
 }
@@ -250,7 +252,7 @@ int guest_process_list_containers(const char *root, json_object *vmids)
                 at += strlen(prefix);
                 len = strcspn(at, "/");
                 if (is_server && str_skip(at + len, "/command") && parse_vmid(at, len, &vmid) >= 0)
-                        TRY(json_push(vmids, json_object_new_int64(vmid)));
+                        json_array_append(vmids, json_object_new_int64(vmid));
         }
         return 0;
 }

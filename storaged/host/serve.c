@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
@@ -27,7 +28,8 @@ static int read_args(int fd, json_object *call)
         if (pread(fd, text, (size_t) len, 0) != len)
                 return -EIO;
         TRY(json_parse(text, (size_t) len, &args));
-        return json_add(call, "args", args);
+        json_set_or_null(call, "args", args);
+        return 0;
 }
 
 static int answer(const Frame *f, serve_fn fn)

@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "base/str.h"
@@ -314,11 +315,9 @@ void pool_client_drop(PoolClient *b)
 
 int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event)
 {
-        SharedPool *l = calloc(1, sizeof(*l));
+        SharedPool *l = xcalloc(1, sizeof(*l));
         int r;
 
-        if (!l)
-                return -ENOMEM;
         l->pool = pool;
         r = sd_event_add_defer(event, &l->soon, on_soon, l);
         if (r >= 0)

@@ -5,12 +5,13 @@
  */
 #include "wire/first-seen.h"
 
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 void first_seen_update(json_object **memory, const char *source, json_object *rows, const char *const *keys,
                        int64_t now)
 {
-        json_object *before = json_get(*memory, source), *present = json_object_new_object();
+        json_object *before = json_get(*memory, source), *present = json_empty_object();
 
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
@@ -22,10 +23,10 @@ void first_seen_update(json_object **memory, const char *source, json_object *ro
                 if (strbuf_error(&key) < 0 || !json_object_is_type(row, json_type_object) || json_get(row, "since"))
                         continue;
                 since = json_get_int(before, key.data, now);
-                (void) json_add_int(present, key.data, since);
-                (void) json_add_int(row, "since", since);
+                JSON_SET(present, J_INT(key.data, since));
+                JSON_SET(row, J_INT("since", since));
         }
         if (!*memory)
-                *memory = json_object_new_object();
-        (void) json_add(*memory, source, present);
+                *memory = json_empty_object();
+        JSON_SET(*memory, J_VALUE(source, present));
 }

@@ -11,6 +11,7 @@
 #include <assert.h>
 #include <storaged/types.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "wire/config/guestconf.h"
 #include "wire/json-literal.h"
@@ -120,9 +121,12 @@ int guest_set_id(Guest *g)
 {
         char shown[GUESTCONF_NAME_MAX];
 
-        if (g->name)
-                return str_printf(&g->id, "%s", str_show(g->name, strlen(g->name), shown, sizeof(shown)));
-        return str_printf(&g->id, "pid-%llu", (unsigned long long) g->pid);
+        if (g->name) {
+                g->id = xasprintf("%s", str_show(g->name, strlen(g->name), shown, sizeof(shown)));
+                return 0;
+        }
+        g->id = xasprintf("pid-%llu", (unsigned long long) g->pid);
+        return 0;
 }
 
 int guest_add_disk_ref(Guest *g, DiskRef *n)
@@ -230,8 +234,8 @@ static bool is_snapshot_of(const char *file, const char *volid)
 
         if (!str_skip(name, "snap") || !file_is_snapshot_of(name, volid_get_file_name(volid)))
                 return false;
-        return str_printf(&owner, "%.*s%s", (int) (name - file), file, volid_get_file_name(volid)) < 0 ||
-               volid_is_same(owner, volid);
+        owner = xasprintf("%.*s%s", (int) (name - file), file, volid_get_file_name(volid));
+        return volid_is_same(owner, volid);
 }
 
 bool disk_ref_is_on_snapshot_of(const DiskRef *n, const char *volid)
@@ -307,14 +311,14 @@ char *volid_without_snapshot(const char *volid)
         char *volume = NULL;
 
         if (!is_snapshot_file(volid))
-                return strdup(volid);
+                return xstrdup(volid);
         if (str_skip(name, "snap_vm-")) {
                 start += strlen("snap_");
                 end = start + strcspn(start, "_.");
         }
         for (const char *p = str_skip(name, "snap-"); p && (p = strstr(p, "-vm-"));)
                 start = ++p;
-        (void) str_printf(&volume, "%.*s%.*s.qcow2", (int) (name - volid), volid, (int) (end - start), start);
+        volume = xasprintf("%.*s%.*s.qcow2", (int) (name - volid), volid, (int) (end - start), start);
         return volume;
 }
 
@@ -326,9 +330,9 @@ char *volid_of_snapshot(const char *volid, const char *snapshot)
 
         assert(str_ends_with(name, ".qcow2"));
         if (strchr(volid, '/'))
-                (void) str_printf(&file, "%.*ssnap-%s-%s", n_head, volid, snapshot, name);
+                file = xasprintf("%.*ssnap-%s-%s", n_head, volid, snapshot, name);
         else
-                (void) str_printf(&file, "%.*ssnap_%.*s_%s.qcow2", n_head, volid, n_stem, name, snapshot);
+                file = xasprintf("%.*ssnap_%.*s_%s.qcow2", n_head, volid, n_stem, name, snapshot);
         return file;
 }
 
@@ -538,7 +542,10 @@ int disk_ref_from_json(json_object *o, DiskRef *ret)
 
         ret->role = role_from_json(o);
         ret->is_drive |= !json_get(o, "role");
-        return r < 0 || ret->slot ? r : str_printf(&ret->slot, "%s", roles[ret->role]);
+        if (r < 0 || ret->slot)
+                return r;
+        ret->slot = xasprintf("%s", roles[ret->role]);
+        return 0;
 }
 
 /* Adds a reference like `model` for each of these volumes, unless the guest already has such a reference. */
@@ -552,8 +559,8 @@ static int add_listed(Guest *g, json_object *volids, const DiskRef *model)
                         known->is_written |= model->is_written;
                         continue;
                 }
-                n.volid = strdup(volid);
-                n.slot = n.volid ? strdup(model->slot) : NULL;
+                n.volid = xstrdup(volid);
+                n.slot = n.volid ? xstrdup(model->slot) : NULL;
                 TRY(guest_add_disk_ref(g, &n));
         }
         return 0;
@@ -598,16 +605,15 @@ static int push_all(json_object *array, const StrList *texts)
 
 json_object *disk_ref_to_json(const Guest *g, const DiskRef *n)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         uint32_t formats = disk_ref_get_formats(g, n);
         int r = json_struct_write(disk_ref_fields, n, o);
 
         if (r >= 0)
-                r = json_add_string(o, "role", roles[n->role]);
+                JSON_SET(o, J_STRING("role", roles[n->role]));
         for (uint32_t format = 1; r >= 0 && format <= formats; format <<= 1)
                 if (formats & format)
-                        r = json_push_unique(json_ensure(o, "formats", json_object_new_array),
-                                             format_to_string(format));
+                        r = json_push_unique(json_ensure(o, "formats", json_array), format_to_string(format));
         return r < 0 ? NULL : TAKE(o);
 }
 
@@ -636,7 +642,7 @@ static int add_views(const Guest *g, const DiskRef *n, json_object *row, json_ob
         bool is_listed = false;
 
         if (disk_ref_is_drive(n) && !is_passing_layer(g, n))
-                TRY(json_push(json_get(o, "disks"), json_object_get(row)));
+                json_array_append(json_get(o, "disks"), json_object_get(row));
         if (!n->volid || !disk_ref_is_own(n))
                 return 0;
         for (size_t i = 0; !is_listed && i < json_count_rows(volumes); i++)
@@ -664,7 +670,10 @@ json_object *guest_to_json(const Guest *g)
         for (size_t i = 0; i < g->disk_refs.n; i++) {
                 json_object *row = disk_ref_to_json(g, &g->disk_refs.items[i]);
 
-                if (!row || json_push(disk_refs, row) < 0 || add_views(g, &g->disk_refs.items[i], row, o) < 0)
+                if (!row)
+                        return NULL;
+                json_array_append(disk_refs, row);
+                if (add_views(g, &g->disk_refs.items[i], row, o) < 0)
                         return NULL;
         }
         return TAKE(o);

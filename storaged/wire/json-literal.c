@@ -34,10 +34,15 @@ void json_array_append(json_object *array, json_object *value)
         alloc_check(json_push(array, value) >= 0);
 }
 
+void json_set_or_null(json_object *object, const char *key, json_object *value)
+{
+        alloc_check(json_add(object, key, value) >= 0);
+}
+
 json_object *json_set_members(json_object *object, const JsonMember *members)
 {
         for (const JsonMember *member = members; member->key; member++)
                 if (member->value)
-                        alloc_check(json_add(object, member->key, member->value) >= 0);
+                        json_set_or_null(object, member->key, member->value);
         return object;
 }

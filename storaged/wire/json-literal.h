@@ -32,9 +32,11 @@ typedef struct JsonMember {
 /* Evaluates and adds `member` only if the condition holds. */
 #define J_IF(condition, member) ((condition) ? (member) : J_VALUE("", NULL))
 
-#define JSON_OBJECT(...) json_set_members(json_empty_object(), (const JsonMember[]) { __VA_ARGS__, { 0 } })
-/* Adds members to an existing object, or replaces them. */
-#define JSON_SET(object, ...) ((void) json_set_members(object, (const JsonMember[]) { __VA_ARGS__, { 0 } }))
+/* Adds members to an existing object, or replaces them, and yields that object. */
+#define JSON_WITH(object, ...) json_set_members(object, (const JsonMember[]) { __VA_ARGS__, { 0 } })
+/* The same as a statement. */
+#define JSON_SET(object, ...) ((void) JSON_WITH(object, __VA_ARGS__))
+#define JSON_OBJECT(...) JSON_WITH(json_empty_object(), __VA_ARGS__)
 
 /* Returns `value`, the result of a constructor of json-c, and aborts if that has failed. */
 json_object *json_checked(json_object *value);
@@ -45,6 +47,8 @@ json_object *json_string(const char *text);
 json_object *json_nonempty_string(const char *text);
 /* Appends `value`, which must not be NULL, and takes the reference to it. */
 void json_array_append(json_object *array, json_object *value);
+/* Sets one member like JSON_SET(), but a NULL value becomes null. Takes the reference to `value`. */
+void json_set_or_null(json_object *object, const char *key, json_object *value);
 /*
  * Adds `members` to the object. The list ends with an entry without a key. Returns `object`, without taking a new
  * reference to it.

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/str.h"
+#include "base/try.h"
 
 size_t json_count_rows(json_object *rows)
 {
@@ -33,12 +34,12 @@ json_object *json_push_object(json_object *rows)
 
 int json_copy_members(json_object *to, json_object *from, const char *const *keys)
 {
-        int r = to ? 0 : -ENOMEM;
-
-        for (; r >= 0 && *keys; keys++)
+        if (!to)
+                TRY(-ENOMEM);
+        for (; *keys; keys++)
                 if (json_get(from, *keys))
-                        r = json_add(to, *keys, json_object_get(json_get(from, *keys)));
-        return r;
+                        TRY(json_add(to, *keys, json_object_get(json_get(from, *keys))));
+        return 0;
 }
 
 int json_increase(json_object *o, const char *key, uint64_t by)

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define VALUES_MAX 8
@@ -83,15 +84,13 @@ static json_object *find(const char *s, size_t len, unsigned depth)
                         best = m;
         if (!best.code)
                 return NULL;
-        o = json_object_new_object();
-        if (json_add_string(o, "code", best.code) < 0 || json_add_new(o, "values", json_object_new_object()) < 0)
-                return NULL;
+        o = JSON_OBJECT(J_STRING("code", best.code));
+        JSON_SET(o, J_VALUE("values", json_empty_object()));
         for (const Value *v = best.values; v < best.values + best.n_values; v++) {
                 json_object *inner = str_eq(v->name, "reason") ? find(v->text, v->len, depth + 1) : NULL;
 
-                if (json_add_new(json_get(o, "values"), v->name,
-                                 inner ? inner : json_object_new_string_len(v->text, (int) v->len)) < 0)
-                        return NULL;
+                JSON_SET(json_get(o, "values"),
+                         J_VALUE(v->name, inner ? inner : json_object_new_string_len(v->text, (int) v->len)));
         }
         return TAKE(o);
 }
@@ -113,16 +112,15 @@ void message_code_annotate(json_object *o, const char *key)
         if (!found)
                 return;
         (void) snprintf(name, sizeof(name), "%s_msg", key);
-        /* Ignore a failure, because without the code the client just shows the untranslated message. */
-        (void) json_add(o, name, found);
+        JSON_SET(o, J_VALUE(name, found));
 }
 
 int message_code_add(json_object *o, const char *key, const char *sentence)
 {
-        int r = json_add_text(o, key, sentence);
+        JSON_SET(o, J_TEXT(key, sentence));
 
         message_code_annotate(o, key);
-        return r;
+        return 0;
 }
 
 void message_code_write(StrBuf *b, const char *key, const char *sentence)
@@ -138,7 +136,7 @@ void message_code_write(StrBuf *b, const char *key, const char *sentence)
 
 json_object *message_codes_to_json(void)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         for (const MessageCode *e = message_codes; e->code; e++) {
                 json_object *row;
@@ -146,8 +144,7 @@ json_object *message_codes_to_json(void)
                 if (e > message_codes && str_eq(e->code, e[-1].code))
                         continue;
                 row = json_push_object(rows);
-                if (json_add_string(row, "code", e->code) < 0 || json_add_string(row, "text", e->text) < 0)
-                        return NULL;
+                JSON_SET(row, J_STRING("code", e->code), J_STRING("text", e->text));
         }
         return TAKE(rows);
 }

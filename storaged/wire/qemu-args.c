@@ -27,8 +27,13 @@ static int parse_list(const char *text, const char *implied, json_object *ret)
                 value = strchr(item.data, '=');
                 if (value)
                         *value++ = '\0';
-                r = !value && implied ? json_add_string(ret, implied, item.data)
-                                      : json_add_string(ret, item.data, value ?: "on");
+                if (!value && implied) {
+                        JSON_SET(ret, J_STRING(implied, item.data));
+                        r = 0;
+                } else {
+                        JSON_SET(ret, J_STRING(item.data, value ?: "on"));
+                        r = 0;
+                }
         }
         return r;
 }
@@ -56,12 +61,13 @@ static bool is_control_monitor(const char *option, json_object *list)
         return str_eq(option, "mon") && str_eq(json_get_string(list, "mode"), "control");
 }
 
-static int push_text(json_object *array, const char *text)
+static void push_text(json_object *array, const char *text)
 {
-        return text ? json_push(array, json_object_new_string(text)) : 0;
+        if (text)
+                json_array_append(array, json_string(text));
 }
 
-static int add_drive(json_object *files, const char *value, json_object *list)
+static void add_drive(json_object *files, const char *value, json_object *list)
 {
         AUTO(freep) char *name = NULL;
         const char *pool = get_either(list, "pool", "file.pool");
@@ -69,10 +75,10 @@ static int add_drive(json_object *files, const char *value, json_object *list)
         const char *image = get_either(list, "image", "file.image");
 
         if (value[0] == '{')
-                TRY(str_printf(&name, "json:%s", value));
+                name = xasprintf("json:%s", value);
         else if (pool && image)
-                TRY(str_printf(&name, "rbd:%s/%s%s%s", pool, space ?: "", space ? "/" : "", image));
-        return push_text(files, name ?: json_get_string(list, "file"));
+                name = xasprintf("rbd:%s/%s%s%s", pool, space ?: "", space ? "/" : "", image);
+        push_text(files, name ?: json_get_string(list, "file"));
 }
 
 /*
@@ -81,27 +87,38 @@ static int add_drive(json_object *files, const char *value, json_object *list)
  */
 static int add_option(const char *option, const char *value, json_object *sockets, StrList *monitors, json_object *ret)
 {
-        AUTO_JSON *list = json_object_new_object();
+        AUTO_JSON *list = json_empty_object();
         AUTO(freep) char *monitor = NULL;
         bool is_qmp = str_eq(option, "qmp") || str_eq(option, "qmp-pretty");
         const char *first;
 
         TRY(parse_list(value, "", list));
         first = json_get_string(list, "") ?: "";
-        if (str_eq(option, "name"))
-                return json_add_text(ret, "name", json_get_string(list, "guest") ?: first);
-        if (str_eq(option, "uuid") || str_eq(option, "pidfile"))
-                return json_add_text(ret, option, value);
-        if (str_eq(option, "drive") || str_eq(option, "blockdev"))
-                return add_drive(json_get(ret, "files"), value, list);
-        if (str_eq(option, "chardev") && str_eq(first, "socket") && is_server(list))
-                return json_add_string(sockets, json_get_string(list, "id") ?: "", json_get_string(list, "path"));
-        if (is_qmp && (is_server(list) || str_skip(first, "chardev:")))
-                return strlist_adds(monitors, first);
+        if (str_eq(option, "name")) {
+                JSON_SET(ret, J_TEXT("name", json_get_string(list, "guest") ?: first));
+                return 0;
+        }
+        if (str_eq(option, "uuid") || str_eq(option, "pidfile")) {
+                JSON_SET(ret, J_TEXT(option, value));
+                return 0;
+        }
+        if (str_eq(option, "drive") || str_eq(option, "blockdev")) {
+                add_drive(json_get(ret, "files"), value, list);
+                return 0;
+        }
+        if (str_eq(option, "chardev") && str_eq(first, "socket") && is_server(list)) {
+                JSON_SET(sockets, J_STRING(json_get_string(list, "id") ?: "", json_get_string(list, "path")));
+                return 0;
+        }
+        if (is_qmp && (is_server(list) || str_skip(first, "chardev:"))) {
+                strlist_append(monitors, first);
+                return 0;
+        }
         if (!is_control_monitor(option, list))
                 return 0;
-        TRY(str_printf(&monitor, "chardev:%s", json_get_string(list, "chardev") ?: first));
-        return strlist_adds(monitors, monitor);
+        monitor = xasprintf("chardev:%s", json_get_string(list, "chardev") ?: first);
+        strlist_append(monitors, monitor);
+        return 0;
 }
 
 /* --- finding the options that size a qcow2 cache */
@@ -183,10 +200,9 @@ static int add_cache(const char *option, const char *value, json_object *files, 
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT, monitors = STRLIST_INIT;
-        AUTO_JSON *args = json_object_new_object(), *sockets = json_object_new_object(), *files = json_empty_object();
+        AUTO_JSON *args = json_empty_object(), *sockets = json_empty_object(), *files = json_empty_object();
 
-        TRY(json_add_new(args, "monitors", json_object_new_array()));
-        TRY(json_add_new(args, "files", json_object_new_array()));
+        JSON_SET(args, J_VALUE("monitors", json_array()), J_VALUE("files", json_array()));
         for (size_t at = 0, n; at < len; at += n + 1) {
                 n = strnlen(cmdline + at, len - at);
                 TRY(strlist_add(&words, cmdline + at, json_is_utf8(cmdline + at, n) ? n : 0));
@@ -205,10 +221,10 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
                 const char *id = str_skip(monitors.items[i], "chardev:");
 
                 if (str_eq(id, QEMU_EVENTS_CHARDEV))
-                        TRY(json_add_string(args, "events", json_get_string(sockets, id)));
+                        JSON_SET(args, J_STRING("events", json_get_string(sockets, id)));
                 else
-                        TRY(push_text(json_get(args, "monitors"),
-                                      id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:")));
+                        push_text(json_get(args, "monitors"),
+                                  id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:"));
         }
         *ret = TAKE(args);
         return 0;
@@ -219,10 +235,9 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 /* Parses rbd:POOL/IMAGE:KEY=VALUE:…, where a backslash escapes the next character. */
 static int parse_rbd(const char *text, json_object *ret)
 {
-        json_object *options = json_ensure(ret, "options", json_object_new_object);
-        int r = 0;
+        json_object *options = json_ensure(ret, "options", json_empty_object);
 
-        for (bool is_first = true; r >= 0 && *text; is_first = false) {
+        for (bool is_first = true; *text; is_first = false) {
                 AUTO(strbuf_deinit) StrBuf item = STRBUF_INIT;
                 char *value;
 
@@ -236,20 +251,20 @@ static int parse_rbd(const char *text, json_object *ret)
                         return -ENOMEM;
                 value = item.data ? strchr(item.data, '=') : NULL;
                 if (is_first) {
-                        r = json_add_string(ret, "path", item.data);
+                        JSON_SET(ret, J_STRING("path", item.data));
                 } else if (value) {
                         *value++ = '\0';
-                        r = json_add_string(options, item.data, value);
+                        JSON_SET(options, J_STRING(item.data, value));
                 }
         }
-        return r;
+        return 0;
 }
 
 /*
  * Sets the member "path" of `ret` to the file name. gluster[+TRANSPORT]://SERVER/VOLUME/FILE is shortened to
  * gluster:VOLUME/FILE, because the same file can be reached through any server.
  */
-static int add_path(json_object *ret, const char *name)
+static void add_path(json_object *ret, const char *name)
 {
         const char *rest = name ? str_skip(name, "gluster") : NULL;
         AUTO(freep) char *path = NULL;
@@ -258,10 +273,9 @@ static int add_path(json_object *ret, const char *name)
         if (rest) {
                 rest += strcspn(rest, "/");
                 rest += strspn(rest, "/");
-                if (str_printf(&path, "gluster:%.*s", (int) strcspn(rest, "?"), rest) < 0)
-                        return -ENOMEM;
+                path = xasprintf("gluster:%.*s", (int) strcspn(rest, "?"), rest);
         }
-        return json_add_text(ret, "path", path ?: name);
+        JSON_SET(ret, J_TEXT("path", path ?: name));
 }
 
 /* Descends through filters and the format to the node that has the data. */
@@ -275,9 +289,9 @@ static int parse_node(json_object *node, json_object *ret)
         AUTO(freep) char *path = NULL;
 
         if (str_eq(driver, "raw") || str_eq(driver, "qcow2") || str_eq(driver, "vmdk"))
-                TRY(json_add_string(ret, "format", driver));
+                JSON_SET(ret, J_STRING("format", driver));
         if (json_object_get_int64(json_get(node, "offset")) != 0)
-                TRY(json_add_bool01(ret, "has_offset", true));
+                JSON_SET(ret, J_BOOL01("has_offset", true));
         if (!child)
                 child = json_get(node, "next");
         if (!child)
@@ -287,30 +301,29 @@ static int parse_node(json_object *node, json_object *ret)
         if (file && str_skip(file, "rbd:"))
                 return parse_rbd(file + strlen("rbd:"), ret);
         if (str_eq(driver, "rbd") && pool && image)
-                TRY(str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image));
+                path = xasprintf("rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image);
         else if (str_eq(driver, "gluster") && volume && below)
-                TRY(str_printf(&path, "gluster:%s/%s", volume, below + strspn(below, "/")));
+                path = xasprintf("gluster:%s/%s", volume, below + strspn(below, "/"));
         else if (str_eq(driver, "iscsi") && !file)
-                TRY(str_printf(&path, "iscsi://%s/%s/%d", json_get_string(node, "portal") ?: "",
-                               json_get_string(node, "target") ?: "", json_object_get_int(json_get(node, "lun"))));
-        return add_path(ret, path ?: file);
+                path = xasprintf("iscsi://%s/%s/%d", json_get_string(node, "portal") ?: "",
+                                 json_get_string(node, "target") ?: "", json_object_get_int(json_get(node, "lun")));
+        add_path(ret, path ?: file);
+        return 0;
 }
 
 int qemu_file_parse(const char *name, json_object **ret)
 {
-        AUTO_JSON *file = json_object_new_object(), *node = NULL;
+        AUTO_JSON *file = json_empty_object(), *node = NULL;
         const char *inner = str_skip(name, "zeroinit:") ?: name; /* a filter in the QEMU of Proxmox VE */
         const char *json = str_skip(inner, "json:"), *rbd = str_skip(inner, "rbd:");
 
-        if (!file)
-                return -ENOMEM;
         if (json) {
                 node = parse_deep_json(json);
                 TRY(parse_node(node, file));
         } else if (rbd) {
                 TRY(parse_rbd(rbd, file));
         } else {
-                TRY(add_path(file, str_skip(inner, "file:") ?: inner));
+                add_path(file, str_skip(inner, "file:") ?: inner);
         }
         *ret = TAKE(file);
         return 0;

@@ -3,13 +3,14 @@
 
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 
 char *secret_name_make(const char *storage, const char *user)
 {
         char *name = NULL;
 
-        (void) str_printf(&name, SECRET_NAME_PREFIX "%s@%s", storage, user);
+        name = xasprintf(SECRET_NAME_PREFIX "%s@%s", storage, user);
         return name;
 }
 

@@ -7,6 +7,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 
@@ -121,9 +122,8 @@ static int add_member(Tar *t, const Header *h, const char *data, size_t len, cha
         AUTO(freep) char *name = TAKE(*long_name);
         uint64_t mtime;
 
-        if (!name &&
-            str_printf(&name, "%.*s%s%.100s", has_prefix ? 155 : 0, h->prefix, has_prefix ? "/" : "", h->name) < 0)
-                return -ENOMEM;
+        if (!name)
+                name = xasprintf("%.*s%s%.100s", has_prefix ? 155 : 0, h->prefix, has_prefix ? "/" : "", h->name);
         if (h->type == '5' || str_ends_with(name, "/"))
                 return 0;
         if (t->members.n >= TAR_MEMBERS_MAX)

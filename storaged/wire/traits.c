@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "wire/json-rows.h"
 
 /* The names of the trait flags, in the order of their bits. */
@@ -111,7 +112,7 @@ int traits_expand(const char *template, const char *(*get)(const void *userdata,
 
         while ((open = strchr(template, '{'))) {
                 const char *close = strchr(open, '}'), *value;
-                AUTO(freep) char *key = close ? strndup(open + 1, (size_t) (close - open - 1)) : NULL;
+                AUTO(freep) char *key = close ? xstrndup(open + 1, (size_t) (close - open - 1)) : NULL;
                 char *dflt = key ? strchr(key, '=') : NULL;
 
                 if (!key)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/message.h"
+#include "base/try.h"
 #include "wire/json-rows.h"
 
 #define VERSION 1
@@ -78,7 +79,7 @@ int vg_record_parse(const char *text, size_t len, VgRecord *ret)
         record.seqno = json_get_uint(o, "seqno", 0);
         record.chosen_usec = json_get_uint(o, "chosen", 0);
         for (size_t i = 0; r >= 0 && i < json_count_rows(pvs); i++)
-                r = parse_pv(json_get_row(pvs, i), &record);
+                TRY(parse_pv(json_get_row(pvs, i), &record));
         if (r < 0)
                 return r;
         *ret = record;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "wire/volname-types.h"
 
+#include "base/alloc.h"
 #include "wire/volname.h"
 
 bool content_is_volume_type(const char *word)
@@ -55,8 +56,8 @@ char *content_list_join(const StrList *words)
                 bool is_covered = content_is_volume_type(word) &&
                                   strlist_has(words, content_to_string(content_from_string(word)));
 
-                if (!is_covered && !strlist_has(&kept, word) && strlist_adds(&kept, word) < 0)
-                        return NULL;
+                if (!is_covered && !strlist_has(&kept, word))
+                        strlist_append(&kept, word);
         }
         strlist_sort(&kept);
         return strlist_join(&kept, ",");

@@ -69,7 +69,7 @@ static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR),
                 if (lun.protocol == &reservation_nvme)
                         w->protocol = lun.protocol;
                 if (r >= 0)
-                        r = fn(w, &lun, err);
+                        r = TRY(fn(w, &lun, err));
         }
         if (r >= 0 && w->vg->n_missing > 0)
                 return error_set(err, -ENODEV,
@@ -165,9 +165,9 @@ static int withdraw_key(Walk *w, Reservation *lun, STORAGED_ERR)
  */
 static uint64_t read_own_key(const struct storaged_host *host)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/run/storaged/reservation-key", host->root);
         AUTO(fclosep)
-        FILE *f = str_printf(&path, "%s/run/storaged/reservation-key", host->root) < 0 ? NULL : fopen(path, "re");
+        FILE *f = fopen(path, "re");
         uint64_t key = 0;
 
         return f && fscanf(f, "%" SCNx64, &key) == 1 ? key : 0;
@@ -178,8 +178,9 @@ static bool gets_keys(const Lvm *l)
 {
         AUTO(freep) char *path = NULL, *groups = NULL, *entry = NULL;
 
-        if (str_printf(&path, "%s/run/storaged/keyed-groups", l->host->root) < 0 ||
-            str_printf(&entry, ",%s,", l->vg) < 0 || text_read(path, GROUPS_MAX, &groups) < 0)
+        path = xasprintf("%s/run/storaged/keyed-groups", l->host->root);
+        entry = xasprintf(",%s,", l->vg);
+        if (text_read(path, GROUPS_MAX, &groups) < 0)
                 return false;
         return !groups || strstr(groups, entry);
 }
@@ -270,10 +271,10 @@ static int probe(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        int r = lun->type == 0 ? fail(w, reservation_reserve(lun, w->key), "reserve", err) : 0;
+        int r = TRY(lun->type == 0 ? fail(w, reservation_reserve(lun, w->key), "reserve", err) : 0);
         uint64_t victim;
 
-        for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_foreign_key(w, lun)); left--) {
+        for (size_t left = lun->n_keys; left > 0 && (victim = find_foreign_key(w, lun)); left--) {
                 r = reservation_preempt(lun, w->key, victim);
                 w->is_not_aborted |= r == RESERVATION_E_NOT_ABORTED;
                 /*
@@ -282,7 +283,7 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
                  */
                 if (r >= 0 || r == -EBADE)
                         r = reservation_read(lun);
-                r = fail(w, r, "remove the node's key from", err);
+                r = TRY(fail(w, r, "remove the node's key from", err));
         }
         return r;
 }
@@ -403,11 +404,11 @@ static int free_host_id(Lvm *l, const char *id, STORAGED_ERR)
 
 static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
 {
-        int r = each_lun(w, confirm, err);
+        int r = TRY(each_lun(w, confirm, err));
 
-        if (r >= 0 && str_eq(w->vg->lock_type, "sanlock"))
+        if (str_eq(w->vg->lock_type, "sanlock"))
                 return free_host_id(l, fencing_get(w->call, "host-id"), err);
-        if (r >= 0 && str_eq(w->vg->lock_type, "dlm") && *fencing_get(w->call, "node-id"))
+        if (str_eq(w->vg->lock_type, "dlm") && *fencing_get(w->call, "node-id"))
                 return dlm_report_fenced(fencing_get(w->call, "node-id"), err);
         return r;
 }

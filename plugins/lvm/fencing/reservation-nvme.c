@@ -8,6 +8,7 @@
 #include <linux/nvme_ioctl.h>
 #include <sys/ioctl.h>
 
+#include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 
 #define REGISTRANTS_MAX 1023u /* 64 KiB, which every controller transfers at once */
@@ -58,13 +59,11 @@ static int nvme_read(int fd, Reservation *r)
 {
         static const uint8_t scsi_types[] = { 0, 1, 3, 5, 6, 7, 8 };
         Report report = { 0 };
-        int e = reservation_nvme_send(fd, (struct nvme_passthru_cmd) { NVME_REPORT, .addr = (uintptr_t) &report,
-                                                                       .data_len = sizeof(report),
-                                                                       .cdw10 = sizeof(report) / 4 - 1, .cdw11 = 1 });
+        TRY(reservation_nvme_send(fd, (struct nvme_passthru_cmd) { NVME_REPORT, .addr = (uintptr_t) &report,
+                                                                   .data_len = sizeof(report),
+                                                                   .cdw10 = sizeof(report) / 4 - 1, .cdw11 = 1 }));
         size_t n = report.n_registrants[0] + 256u * report.n_registrants[1];
 
-        if (e < 0)
-                return e;
         if (n > REGISTRANTS_MAX || report.type >= sizeof(scsi_types))
                 return -EOVERFLOW;
         for (r->n_keys = 0; r->n_keys < n; r->n_keys++)

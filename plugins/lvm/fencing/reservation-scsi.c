@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 
 #define ATTENTIONS_MAX 64
@@ -88,12 +89,10 @@ static int scsi_read(int fd, Reservation *r)
         uint64_t list[1 + RESERVATION_KEYS_MAX] = { 0 };
         uint8_t holder[24] = { 0 }, capabilities[8] = { 0 };
         size_t n;
-        int e = ask(fd, READ_KEYS, list, sizeof(list));
+        int e;
 
-        if (e >= 0)
-                e = ask(fd, READ_RESERVATION, holder, sizeof(holder));
-        if (e < 0)
-                return e;
+        TRY(ask(fd, READ_KEYS, list, sizeof(list)));
+        TRY(ask(fd, READ_RESERVATION, holder, sizeof(holder)));
         n = (uint32_t) be64toh(list[0]) / sizeof(uint64_t);
         if (n > RESERVATION_KEYS_MAX)
                 return -EOVERFLOW;

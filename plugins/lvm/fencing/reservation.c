@@ -28,8 +28,8 @@
 
 static const char *read_line(const char *dir, const char *name, char ret[static 128])
 {
-        AUTO(freep) char *path = NULL;
-        AUTO(fclosep) FILE *f = str_printf(&path, "%s/%s", dir, name) < 0 ? NULL : fopen(path, "re");
+        AUTO(freep) char *path = xasprintf("%s/%s", dir, name);
+        AUTO(fclosep) FILE *f = fopen(path, "re");
 
         if (!f || !fgets(ret, 128, f))
                 ret[0] = '\0';
@@ -90,12 +90,15 @@ static int find_paths(Reservation *r, const char *link)
                 return errno == ENOENT ? 0 : -errno; /* the path was just removed */
         if (*read_line(dir, "partition", line))
                 *strrchr(dir, '/') = '\0';
-        if (str_skip(basename(dir), "sd"))
-                return str_eq(read_line(dir, "device/state", line), "running") ? strlist_adds(&r->paths, basename(dir))
-                                                                               : 0;
+        if (str_skip(basename(dir), "sd")) {
+                if (str_eq(read_line(dir, "device/state", line), "running"))
+                        strlist_append(&r->paths, basename(dir));
+                return 0;
+        }
         if (str_skip(basename(dir), "nvme")) {
                 r->protocol = &reservation_nvme;
-                return strlist_adds(&r->paths, basename(dir));
+                strlist_append(&r->paths, basename(dir));
+                return 0;
         }
         is_map = str_skip(read_line(dir, "dm/uuid", line), "mpath-");
         if (is_map)
@@ -108,7 +111,8 @@ static int find_paths(Reservation *r, const char *link)
                 if (d->d_name[0] == '.')
                         continue;
                 n++;
-                e = str_printf(&slave, "%s/%s", below, d->d_name) < 0 ? -ENOMEM : find_paths(r, slave);
+                slave = xasprintf("%s/%s", below, d->d_name);
+                e = find_paths(r, slave);
         }
         return is_map || n == 1 ? e : -ENOTBLK;
 }
@@ -314,9 +318,9 @@ int reservation_check_shared(Reservation *r, uint64_t key)
 static int check_not_preempted(const Reservation *r, uint64_t key)
 {
         Reservation now = { r->protocol, r->paths }; /* borrows the paths of `r` */
-        int e = reservation_read(&now);
+        int e = TRY(reservation_read(&now));
 
-        return e >= 0 && now.type != 0 && !reservation_has_key(&now, key) ? -EBADE : e;
+        return now.type != 0 && !reservation_has_key(&now, key) ? -EBADE : e;
 }
 
 /*

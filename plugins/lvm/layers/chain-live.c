@@ -186,10 +186,8 @@ static int scan_lv(void *userdata, const VgLv *lv, const char *name)
 {
         ChainScan *s = userdata;
         LiveImage *image = &s->chain->images[s->chain->n];
-        int r = s->chain->n <= CHAIN_MAX ? find_holder(s->l, &s->open, lv->name, s->err) : -EMLINK;
+        int r = TRY(s->chain->n <= CHAIN_MAX ? find_holder(s->l, &s->open, lv->name, s->err) : -EMLINK);
 
-        if (r < 0)
-                return r;
         (void) snprintf(image->name, sizeof(image->name), "%s", name);
         image->holder = (enum HolderState) r;
         s->chain->n++;
@@ -199,11 +197,10 @@ static int scan_lv(void *userdata, const VgLv *lv, const char *name)
 static int add_header(Lvm *l, STORAGED_VOL, const Links *all, LiveImage *image, struct storaged_error *err)
 {
         const Link *k = NULL;
-        int r = chain_is_top(image->name) ? 0 : links_find(l, vol, all, image->name, &k, err);
+        if (!chain_is_top(image->name))
+                TRY(links_find(l, vol, all, image->name, &k, err));
         const char *on = k ? k->on : all->on;
 
-        if (r < 0)
-                return r;
         image->bytes = k ? k->bytes : all->bytes;
         const bool is_sound = k ? k->is_sound : all->bytes > 0;
         const bool is_bottom = !on[0] || str_eq(on, all->base);
@@ -233,9 +230,9 @@ static int scan_chain(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct st
                 r = lvm_each_snapshot(l, vol, scan_lv, &s);
         open_files_deinit(&s.open);
         if (r == 0)
-                r = links_read(l, vol, ret, err);
+                TRY(links_read(l, vol, ret, err));
         for (size_t i = 0; r == 0 && i < c->n; i++)
-                r = add_header(l, vol, *ret, &c->images[i], err);
+                TRY(add_header(l, vol, *ret, &c->images[i], err));
         return r;
 }
 
@@ -423,10 +420,9 @@ static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_cha
                      struct storaged_error *err)
 {
         char lv[LVM_NAME_MAX];
-        int r = chain_is_top(spec->image) ? 0 : lvm_snapshot_name(vol, spec->image, lv, err);
 
-        if (r < 0)
-                return r;
+        if (!chain_is_top(spec->image))
+                TRY(lvm_snapshot_name(vol, spec->image, lv, err));
         if (chain_is_top(spec->image))
                 return spec->step == STORAGED_CHAIN_DROP ? drop_top(l, vol, all, err)
                                                          : resize_top(l, vol, all, spec->bytes, err);
@@ -547,7 +543,7 @@ int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *user
         row.bytes = all->bytes;
         for (const Link *k = links_of(all, all->on);; k = links_of(all, k->on)) {
                 row.parent = k ? k->snap : NULL;
-                r = fn(userdata, &row);
+                r = TRY(fn(userdata, &row));
                 if (r != 0 || !k)
                         return r;
                 row.name = k->snap;

@@ -74,8 +74,8 @@ static int add_layer(void *userdata, const struct storaged_snapshot *s)
 
         TRY(lvm_path(k->l, &k->vol, str_eq(s->name, STORAGED_CHAIN_TOP) ? NULL : s->name, path, sizeof(path), k->err));
         TRY(make_link(k, basename(path), &link));
-        JSON_SET(row, J_STRING("name", s->name), J_STRING("path", path));
-        return json_add_string(row, "link", link);
+        JSON_SET(row, J_STRING("name", s->name), J_STRING("path", path), J_STRING("link", link));
+        return 0;
 }
 
 /*
@@ -91,7 +91,7 @@ static void make_directory(const char *path)
 int layer_links_make(Lvm *l, const char *volume, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = json_empty_object();
-        Linking k = { l, { .size = sizeof(k.vol) }, json_ensure(answer, "stored", json_object_new_array), err };
+        Linking k = { l, { .size = sizeof(k.vol) }, json_ensure(answer, "stored", json_array), err };
         int r;
 
         TRY(l->host->parse_volname(l->host->handle, volume ?: "", &k.vol, err));

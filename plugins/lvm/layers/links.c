@@ -191,11 +191,11 @@ static void stand_on_newest(Links *all)
 
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
 {
-        AUTO(freep) Links *none = calloc(1, sizeof(*none));
+        AUTO(freep) Links *none = xcalloc(1, sizeof(*none));
         AUTO(places_deinit) Places places = { 0 };
 
         ret[0] = '\0';
-        if (!none || places_read(l, true, &places, NULL) < 0)
+        if (places_read(l, true, &places, NULL) < 0)
                 return false;
         read_on(l, &places, lv, none, ret, &none->bytes, &none->cluster, &none->has_inner);
         return !none->why[0];

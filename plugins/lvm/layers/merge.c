@@ -101,7 +101,7 @@ static int extend_layer(const Merge *m, const char *name, uint64_t data, uint64_
         TRY(thin_end(l, name, &end, err));
         r = thin_need(l, name, end + data + spare, err);
         if (r == -ENOSPC && links_users(m->all, m->snapshot->lv, m->vol->name, &user) == 1)
-                r = thin_borrow(l, name, end + data, end + data + spare, err);
+                r = TRY(thin_borrow(l, name, end + data, end + data + spare, err));
         if (r < 0)
                 return r;
         return lvm_fault(l, "merge.extended", err);

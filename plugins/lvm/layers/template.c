@@ -69,9 +69,9 @@ int template_hold(Lvm *l, const char *base, struct storaged_error *err)
 
 int template_let_go(Lvm *l, const char *base, struct storaged_error *err)
 {
-        int r = base[0] ? vg_refresh(&l->state, &l->cmd, l->vg, err) : 0;
+        int r = TRY(base[0] ? vg_refresh(&l->state, &l->cmd, l->vg, err) : 0);
 
-        return r < 0 || !base[0] || find_clone(l, base, true) ? r : lvm_deactivate(l, base, err);
+        return !base[0] || find_clone(l, base, true) ? r : lvm_deactivate(l, base, err);
 }
 
 /*
@@ -98,9 +98,8 @@ int template_unseal(Lvm *l, const char *base, struct storaged_error *err)
                                  MSG(TEMPLATE_LINKED_CLONES,
                                      "template %s:%s has linked clones, such as %s; free or move them first"),
                                  l->storage, base, clone);
-        r = lvm_deactivate(l, base, err);
-        return r < 0 || !layer_has_tag(l, base, SEALED_TAG) ? r
-                                                            : layer_change(l, base, err, "-prw --deltag " SEALED_TAG);
+        r = TRY(lvm_deactivate(l, base, err));
+        return !layer_has_tag(l, base, SEALED_TAG) ? r : layer_change(l, base, err, "-prw --deltag " SEALED_TAG);
 }
 
 static int check_source(Lvm *l, STORAGED_VOL, const char *base, struct storaged_error *err)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/str.h"
+#include "wire/json-literal.h"
 
 #define TOOL_MS 3000
 
@@ -31,7 +32,7 @@ static char *ask(const struct storaged_host *host, const char *sign_of_life, con
  */
 json_object *dlm_parse_awaited(const char *status)
 {
-        json_object *ids = json_object_new_array();
+        json_object *ids = json_array();
 
         for (const char *at = status; ids && (at = strstr(at, "\nfence ")); at++) {
                 char *end = NULL;

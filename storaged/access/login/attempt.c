@@ -162,9 +162,10 @@ static int add_ticket(Core *c, const Outcome *o, json_object *answer)
                 issued++;
         if (factors)
                 ticket = signed_make(&ring, kind, o->user, factors, issued);
-        if (!ticket || !csrf || json_add_string(answer, "ticket", ticket) < 0)
+        if (!ticket || !csrf)
                 return -ENOMEM;
-        return json_add_string(answer, "CSRFPreventionToken", csrf);
+        JSON_SET(answer, J_STRING("ticket", ticket), J_STRING("CSRFPreventionToken", csrf));
+        return 0;
 }
 
 static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
@@ -177,8 +178,7 @@ static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
                 JSON_SET(answer, J_INT("NeedTFA", 1));
                 return TAKE(answer);
         }
-        if (json_add_new(answer, "cap", access_get_capabilities(c, o->user)) < 0)
-                return NULL;
+        JSON_SET(answer, J_VALUE("cap", json_checked(access_get_capabilities(c, o->user))));
         if (membership_is_cluster(c->members) && access_may(c, o->user, PRIV_SYS_AUDIT, "/", NULL))
                 JSON_SET(answer, J_STRING("clustername", membership_get_name(c->members)));
         return TAKE(answer);

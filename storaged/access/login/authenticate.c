@@ -11,6 +11,7 @@
 #include "access/login/secret-lines.h"
 #include "access/login/state.h"
 #include "access/names.h"
+#include "base/try.h"
 
 /* Checks the signature and the age of a login ticket, and gets its user and its issue time. */
 static int read_ticket(const KeyRing *ring, Slice ticket, char *ret_user, int64_t *ret_issued)
@@ -25,7 +26,7 @@ static int read_ticket(const KeyRing *ring, Slice ticket, char *ret_user, int64_
          */
         if (r < 0 && http_decode(ticket.data, ticket.len, false, &decoded) >= 0) {
                 ticket = (Slice) { decoded, strlen(decoded) };
-                r = signed_check_ticket(ring, ticket, now, ret_user, LOGIN_ID_SIZE);
+                r = TRY(signed_check_ticket(ring, ticket, now, ret_user, LOGIN_ID_SIZE));
         }
         if (r >= 0)
                 *ret_issued = signed_get_time(SIGNED_TICKET, ticket);

@@ -197,7 +197,7 @@ static int find_unprotected(const Check *c)
                         realm = s[-1].id;
                 } else if (realm && !json_get(c->unprotected, realm) &&
                            lacks_protection(json_get(c->realms, realm), copy)) {
-                        TRY(json_add_uint(c->unprotected, realm, n));
+                        JSON_SET(c->unprotected, J_UINT(realm, n));
                         TRY(ignored_add(c->ignored, n,
                                         MSG(REALM_REFUSES_ALL_LOGINS,
                                             "realm '%s' refuses all logins until this line is corrected or removed"),

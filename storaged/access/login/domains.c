@@ -7,15 +7,16 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/config/section-edit.h"
 #include "wire/json-literal.h"
 #include "wire/protocol/http.h"
 
-static int add_section(json_object *realms, const Section *s)
+static void add_section(json_object *realms, const Section *s)
 {
-        AUTO_JSON *realm = json_object_new_object();
+        AUTO_JSON *realm = json_empty_object();
 
         JSON_SET(realm, J_STRING("type", s->type));
         for (size_t i = 0; i < s->n_pairs; i++) {
@@ -28,32 +29,31 @@ static int add_section(json_object *realms, const Section *s)
                 if (!json_get(realm, p->key))
                         JSON_SET(realm, J_STRING(p->key, decoded ?: p->value));
         }
-        return json_add(realms, s->id, TAKE(realm));
+        JSON_SET(realms, J_VALUE(s->id, TAKE(realm)));
 }
 
-static int add_builtin(json_object *realms, const char *name, const char *comment)
+static void add_builtin(json_object *realms, const char *name, const char *comment)
 {
-        int r = json_get(realms, name) ? 0 : json_add_new(realms, name, json_object_new_object());
+        if (!json_get(realms, name))
+                JSON_SET(realms, J_VALUE(name, json_empty_object()));
         json_object *realm = json_get(realms, name);
 
-        if (r >= 0 && !json_get(realm, "comment"))
-                r = json_add_string(realm, "comment", comment);
-        if (r < 0)
-                return r;
-        return json_add_string(realm, "type", name);
+        if (!json_get(realm, "comment"))
+                JSON_SET(realm, J_STRING("comment", comment));
+        JSON_SET(realm, J_STRING("type", name));
 }
 
 int domains_parse(const char *text, json_object **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        AUTO_JSON *realms = json_object_new_object();
+        AUTO_JSON *realms = json_empty_object();
         bool has_default = false;
 
         TRY(section_edit_begin(&e, text, strlen(text), 0));
         for (size_t i = 0; i < e.file.n_sections; i++)
-                TRY(add_section(realms, &e.file.sections[i]));
-        TRY(add_builtin(realms, "pam", "Linux PAM standard authentication"));
-        TRY(add_builtin(realms, "pve", "Built-in authentication"));
+                add_section(realms, &e.file.sections[i]);
+        add_builtin(realms, "pam", "Linux PAM standard authentication");
+        add_builtin(realms, "pve", "Built-in authentication");
         json_object_object_foreach (realms, name, realm) {
                 (void) name;
                 if (has_default)
@@ -71,7 +71,7 @@ int domains_decode(const char *bytes, size_t len, char **ret)
         TRY(textfile_read(bytes, len, 0, &t));
         if (t.nul_line > 0)
                 return -EBADMSG;
-        *ret = str_eq(t.encoding, "UTF-8") ? strndup(bytes, len) : strdup(t.text ?: "");
+        *ret = str_eq(t.encoding, "UTF-8") ? strndup(bytes, len) : xstrdup(t.text ?: "");
         return *ret ? 0 : -ENOMEM;
 }
 

@@ -55,7 +55,7 @@ static int parse_old_format(const char *text, json_object *users)
                 if (!str_skip(rest, ":oath:") && !str_skip(rest, ":u2f:") && !str_skip(rest, ":yubico:"))
                         return -EBADMSG;
                 *rest = '\0';
-                TRY(json_add_new(users, user, json_tokener_parse("{\"old-format\":{}}")));
+                JSON_SET(users, J_VALUE(user, json_checked(json_tokener_parse("{\"old-format\":{}}"))));
         }
         return 0;
 }
@@ -67,7 +67,7 @@ int factors_parse(const char *text, json_object **ret)
         int r = json_parse(json, strlen(json), &file);
 
         if (r >= 0 && !json_object_object_get_ex(file, "users", NULL))
-                r = json_add_new(file, "users", json_object_new_object());
+                JSON_SET(file, J_VALUE("users", json_empty_object()));
         if (r >= 0 && factors_is_old_format(text))
                 r = parse_old_format(text, json_get(file, "users"));
         if (r < 0 || !is_object(json_get(file, "users")))
@@ -124,7 +124,7 @@ int factors_get_challenge(json_object *factors, json_object **ret)
 
         for (size_t i = 0; i < count(totps); i++)
                 if (totp_parse(get_uri(json_object_array_get_idx(totps, i)), &totp) >= 0)
-                        TRY(json_add_new(challenge, "totp", json_object_new_boolean(true)));
+                        JSON_SET(challenge, J_BOOLEAN("totp", true));
         for (size_t i = 0; i < count(keys); i++)
                 if (json_object_array_get_idx(keys, i))
                         json_array_append(unused, json_object_new_uint64(i));
@@ -139,15 +139,16 @@ int factors_get_challenge(json_object *factors, json_object **ret)
 static int mark_used(json_object *entry, json_object *used, int64_t period)
 {
         json_object *old = json_get(entry, "entry");
-        AUTO_JSON *state = is_object(old) ? json_object_get(old) : json_object_new_object();
+        AUTO_JSON *state = is_object(old) ? json_object_get(old) : json_empty_object();
 
         if (period <= json_get_int(state, "last-count", -1) || period <= json_get_int(used, get_uri(entry), -1))
                 return -EALREADY;
-        TRY(json_add_int(used, get_uri(entry), period));
+        JSON_SET(used, J_INT(get_uri(entry), period));
         if (state != old)
-                TRY(json_add_string(state, "totp", get_uri(entry)));
-        TRY(json_add_int(state, "last-count", period));
-        return json_add(entry, "entry", TAKE(state));
+                JSON_SET(state, J_STRING("totp", get_uri(entry)));
+        JSON_SET(state, J_INT("last-count", period));
+        JSON_SET(entry, J_VALUE("entry", TAKE(state)));
+        return 0;
 }
 
 int factors_use_totp(json_object *factors, json_object *used, const char *code, int64_t now)
@@ -193,28 +194,27 @@ int factors_use_recovery(json_object *factors, const char *key)
         return -EKEYREJECTED;
 }
 
-static int push_row(json_object *rows, const char *type, json_object *entry)
+static void push_row(json_object *rows, const char *type, json_object *entry)
 {
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
 
         JSON_SET(row, J_STRING("type", type), J_STRING("id", json_get_string(entry, "id") ?: type),
                  J_INT("created", json_get_int(entry, "created", 0)), J_BOOL01("enable", is_enabled(entry)),
                  J_STRING("description", json_get_string(entry, "description") ?: ""));
-        return json_push(rows, TAKE(row));
+        json_array_append(rows, TAKE(row));
 }
 
 json_object *factors_list(json_object *factors)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         if (!factors || !rows)
                 return TAKE(rows);
         json_object_object_foreach (factors, type, entries) {
-                if (is_object(entries) && push_row(rows, type, entries) < 0)
-                        return NULL;
+                if (is_object(entries))
+                        push_row(rows, type, entries);
                 for (size_t i = 0; i < count(entries); i++)
-                        if (push_row(rows, type, json_object_array_get_idx(entries, i)) < 0)
-                                return NULL;
+                        push_row(rows, type, json_object_array_get_idx(entries, i));
         }
         return TAKE(rows);
 }
@@ -258,13 +258,14 @@ bool factors_remove(json_object *factors, const char *id)
 
 int factors_add_totp(json_object *factors, const char *id, const char *uri, const char *description, int64_t now)
 {
-        AUTO_JSON *entry = json_object_new_object();
+        AUTO_JSON *entry = json_empty_object();
 
         JSON_SET(entry, J_STRING("id", id), J_TEXT("description", description ?: ""), J_INT("created", now),
                  J_STRING("entry", uri));
-        if (count(json_get(factors, "totp")) == 0 && json_add_new(factors, "totp", json_object_new_array()) < 0)
-                return -ENOMEM;
-        return json_push(json_get(factors, "totp"), TAKE(entry));
+        if (count(json_get(factors, "totp")) == 0)
+                JSON_SET(factors, J_VALUE("totp", json_array()));
+        json_array_append(json_get(factors, "totp"), TAKE(entry));
+        return 0;
 }
 
 static int push_key(const char *secret, json_object *keys, json_object *hashes)
@@ -274,27 +275,23 @@ static int push_key(const char *secret, json_object *keys, json_object *hashes)
         TRY(crypto_make_hex(key, sizeof(key)));
         key[4] = key[9] = key[14] = '-';
         hash_key(secret, key, hash);
-        TRY(json_push(keys, json_object_new_string(key)));
-        return json_push(hashes, json_object_new_string(hash));
+        json_array_append(keys, json_string(key));
+        json_array_append(hashes, json_string(hash));
+        return 0;
 }
 
 int factors_add_recovery(json_object *factors, int64_t now, json_object **ret_keys)
 {
-        AUTO_JSON *recovery = json_object_new_object();
-        AUTO_JSON *keys = json_object_new_array();
-        AUTO_JSON *hashes = json_object_new_array();
+        AUTO_JSON *recovery = json_empty_object();
+        AUTO_JSON *keys = json_array();
+        AUTO_JSON *hashes = json_array();
         char secret[17];
 
-        if (keys && hashes)
-                TRY(crypto_make_hex(secret, sizeof(secret)));
-        else
-                return -ENOMEM;
+        TRY(crypto_make_hex(secret, sizeof(secret)));
         for (size_t i = 0; i < RECOVERY_KEYS; i++)
                 TRY(push_key(secret, keys, hashes));
-        JSON_SET(recovery, J_STRING("secret", secret));
-        if (json_add(recovery, "entries", TAKE(hashes)) < 0 || json_add_int(recovery, "created", now) < 0 ||
-            json_add(factors, "recovery", TAKE(recovery)) < 0)
-                return -ENOMEM;
+        JSON_SET(recovery, J_STRING("secret", secret), J_VALUE("entries", TAKE(hashes)), J_INT("created", now));
+        JSON_SET(factors, J_VALUE("recovery", TAKE(recovery)));
         *ret_keys = TAKE(keys);
         return 0;
 }

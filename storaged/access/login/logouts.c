@@ -62,7 +62,7 @@ static int add_ticket(json_object *logouts, const char *user, int64_t issued)
             has_ticket(logouts, user, issued))
                 return 0;
         if (!json_get(logouts, user))
-                TRY(json_add_new(logouts, user, json_object_new_array()));
+                JSON_SET(logouts, J_VALUE(user, json_array()));
         return json_object_array_add(json_get(logouts, user), json_object_new_int64(issued)) < 0 ? -ENOMEM : 0;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Passwords and token secrets: checking, setting and removing them. */
+#include "base/alloc.h"
 #include "base/message.h"
 #include "access/login/crypto.h"
 #include "access/login/domains.h"
@@ -9,6 +10,7 @@
 #include "access/login/tfa.h"
 #include "access/names.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 #define PASSWORD_MIN 8
 #define PASSWORD_MAX 64
@@ -59,7 +61,7 @@ Slice login_find_hash(const SecretIndex *shadow, const char *userid)
 /* Returns the user's name without the realm. The caller frees it. */
 static char *name_of(const char *userid)
 {
-        return strndup(userid, (size_t) (user_id_get_realm(userid) - 1 - userid));
+        return xstrndup(userid, (size_t) (user_id_get_realm(userid) - 1 - userid));
 }
 
 static int make_args(Core *c, const char *userid, const char *password, json_object **ret, struct storaged_error *err)
@@ -70,8 +72,7 @@ static int make_args(Core *c, const char *userid, const char *password, json_obj
 
         if (!realm || realm_check_protected(c, user_id_get_realm(userid), err) < 0)
                 return err->code;
-        if (!name || json_add_string(args, "user", name) < 0 || json_add_string(args, "password", password) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(args, J_STRING("user", name), J_STRING("password", password));
         *ret = TAKE(args);
         return 0;
 }
@@ -86,7 +87,8 @@ static int add_hash(Core *c, json_object *args, struct storaged_error *err)
         hash = secret_index_find(shadow, json_get_string(args, "user"));
         if (hash.len == 0)
                 return error_set(err, -EKEYREJECTED, MSG(NO_PASSWORD_SET, "no password is set"));
-        return json_add_new(args, "hash", json_object_new_string_len(hash.data, (int) hash.len));
+        JSON_SET(args, J_VALUE("hash", json_checked(json_object_new_string_len(hash.data, (int) hash.len))));
+        return 0;
 }
 
 int job_check_password(Job *j, const char *userid, const char *password, const char *address,
@@ -104,18 +106,17 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
         if (str_eq(call.realm, "pve")) {
                 call.op = "hash-check";
                 call.is_hash = true;
-                r = add_hash(c, args, err);
+                TRY(add_hash(c, args, err));
         } else if (str_eq(call.realm, "pam")) {
                 call.op = "pam-check";
-                r = json_add_string(args, "address", address);
+                JSON_SET(args, J_STRING("address", address));
         } else if (domain_is_directory(json_get(args, "config"))) {
                 call.op = "ldap-check";
         } else {
-                r = error_set(err, -EOPNOTSUPP, MSG(REALMS_TYPE_NOT_SUPPORTED, "realms of type '%s' are not supported"),
-                              login_get_realm_type(c, call.realm));
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(REALMS_TYPE_NOT_SUPPORTED, "realms of type '%s' are not supported"),
+                                 login_get_realm_type(c, call.realm));
         }
-        if (r < 0)
-                return r;
         return job_verify(j, c->login->verifiers, &call, NULL, err);
 }
 
@@ -143,8 +144,6 @@ static int store_hash(Job *j, const char *userid, const char *hash, struct stora
 {
         AUTO(freep) char *name = name_of(userid);
 
-        if (!name)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return job_edit_file(j, &login_shadow_file, edit_secret, &(Change) { SECRET_SHADOW, name, hash }, err);
 }
 

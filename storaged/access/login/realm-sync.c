@@ -16,6 +16,7 @@
 #include "base/alloc.h"
 #include "base/parse.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 #define LIST_TIMEOUT_S 600
 
@@ -41,7 +42,7 @@ static char *name_in_realm(const char *id, char separator, const char *realm)
 {
         size_t len = strlen(id), suffix = strlen(realm) + 1;
 
-        return len > suffix && id[len - suffix] == separator && str_ends_with(id, realm) ? strndup(id, len - suffix)
+        return len > suffix && id[len - suffix] == separator && str_ends_with(id, realm) ? xstrndup(id, len - suffix)
                                                                                          : NULL;
 }
 
@@ -67,11 +68,13 @@ static const char *spell(const Sync *s, const char *name)
 
         if (!s->spellings)
                 return name;
-        key = strdup(name);
+        key = xstrdup(name);
         for (char *p = key; p && *p; p++)
                 *p = (char) tolower((unsigned char) *p);
-        if (!key || (!json_get(s->spellings, key) && json_add_string(s->spellings, key, name) < 0))
+        if (!key)
                 return NULL;
+        if (!json_get(s->spellings, key))
+                JSON_SET(s->spellings, J_STRING(key, name));
         return json_get_string(s->spellings, key);
 }
 
@@ -81,11 +84,9 @@ static const char *spell(const Sync *s, const char *name)
  */
 static int adopt_spellings(const UserConfig *u, Sync *s)
 {
-        AUTO_JSON *users = json_object_new_object();
+        AUTO_JSON *users = json_empty_object();
 
-        s->spellings = json_object_new_object();
-        if (!s->spellings)
-                return -ENOMEM;
+        s->spellings = json_empty_object();
         for (size_t i = 0; i < u->users.n; i++) {
                 AUTO(freep) char *name = name_in_realm(((const Record *) u->users.items[i])->id, '@', s->realm);
 
@@ -95,10 +96,12 @@ static int adopt_spellings(const UserConfig *u, Sync *s)
         json_object_object_foreach (json_get(s->found, "users"), name, fields) {
                 const char *spelling = spell(s, name);
 
-                if (!spelling || json_add(users, spelling, json_object_get(fields)) < 0)
+                if (!spelling)
                         return -ENOMEM;
+                json_set_or_null(users, spelling, json_object_get(fields));
         }
-        return json_add_new(s->found, "users", TAKE(users));
+        JSON_SET(s->found, J_VALUE("users", TAKE(users)));
+        return 0;
 }
 
 static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_group)
@@ -138,7 +141,7 @@ static bool is_storable(const char *value, bool is_plain)
         return strlen(value) <= 2048 && !str_has_control(value);
 }
 
-static int set_fields(User *user, json_object *fields, const Sync *s)
+static void set_fields(User *user, json_object *fields, const Sync *s)
 {
         const struct {
                 const char *name;
@@ -149,16 +152,15 @@ static int set_fields(User *user, json_object *fields, const Sync *s)
                 { "comment", &user->record.comment }, { "email", &user->email, true },
                 { "keys", &user->keys, true },
         };
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < sizeof(texts) / sizeof(texts[0]); i++) {
+        for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
                 const char *value = json_get_string(fields, texts[i].name);
                 bool is_tfa_mark = texts[i].text == &user->keys && str_eq(user->keys, "x");
 
                 if (value && !is_storable(value, texts[i].is_plain))
                         continue;
                 if (value || (s->removes_properties && !is_tfa_mark))
-                        r = record_set_text(texts[i].text, value);
+                        record_set_text(texts[i].text, value);
         }
         if (s->removes_properties)
                 user->expire = 0;
@@ -167,7 +169,6 @@ static int set_fields(User *user, json_object *fields, const Sync *s)
                 (void) parse_i64(json_get_string(fields, "expire"), &user->expire);
         if (json_get(fields, "enable"))
                 (void) parse_bool(json_get_string(fields, "enable"), &user->is_enabled);
-        return r;
 }
 
 static int skip(const Job *j, const char *kind, const char *id)
@@ -189,8 +190,9 @@ static int sync_user(const Job *j, UserConfig *u, const Sync *s, const char *nam
                 return skip(j, "user", id);
         is_new = !records_find(&u->users, id);
         user = users_ensure_user(u, id);
-        if (!user || set_fields(user, fields, s) < 0)
+        if (!user)
                 return -ENOMEM;
+        set_fields(user, fields, s);
         if (is_new) {
                 user->is_enabled &= s->enables_new;
                 job_log(j, "adding user '%s'", id);
@@ -200,12 +202,9 @@ static int sync_user(const Job *j, UserConfig *u, const Sync *s, const char *nam
 
 static int sync_group(const Job *j, UserConfig *u, const Sync *s, const char *name, json_object *members)
 {
-        AUTO(freep) char *id = NULL;
+        AUTO(freep) char *id = xasprintf("%s-%s", name, s->realm);
         Group *group;
-        int r = str_printf(&id, "%s-%s", name, s->realm);
 
-        if (r < 0)
-                return r;
         if (!group_id_is_valid(id) || is_foreign_group(j, s, id))
                 return skip(j, "group", id);
         if (!records_find(&u->groups, id))
@@ -215,16 +214,19 @@ static int sync_group(const Job *j, UserConfig *u, const Sync *s, const char *na
                 return -ENOMEM;
         strlist_deinit(&group->users);
         if (s->removes_properties)
-                r = record_set_text(&group->record.comment, NULL);
-        for (size_t i = 0; r >= 0 && i < json_object_array_length(members); i++) {
+                record_set_text(&group->record.comment, NULL);
+        for (size_t i = 0; i < json_object_array_length(members); i++) {
                 const char *member = spell(s, json_object_get_string(json_object_array_get_idx(members, i)));
                 AUTO(freep) char *user = NULL;
 
-                r = member ? str_printf(&user, "%s@%s", member, s->realm) : -ENOMEM;
-                if (r >= 0 && records_find(&u->users, user) && user_id_is_safe(user))
-                        r = members_set(&group->users, user, true);
+                if (member)
+                        user = xasprintf("%s@%s", member, s->realm);
+                else
+                        return -ENOMEM;
+                if (records_find(&u->users, user) && user_id_is_safe(user))
+                        TRY(members_set(&group->users, user, true));
         }
-        return r;
+        return 0;
 }
 
 static int sync_all(const Job *j, UserConfig *u, const Sync *s, bool is_group)
@@ -278,7 +280,7 @@ static int sync_with_directory(Job *j, Sync *s, struct storaged_error *err)
         const VerifierCall call = { "ldap-list", args, s->realm, .timeout_s = LIST_TIMEOUT_S };
 
         if (realm)
-                TRY(json_add_bool01(args, "groups", s->has_groups));
+                JSON_SET(args, J_BOOL01("groups", s->has_groups));
         else
                 TRY(err->code);
         TRY(realm_check_protected(c, s->realm, err));

@@ -34,12 +34,9 @@ static int parse_file(const char *bytes, size_t len, void **ret)
 {
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO(freep) char *text = NULL;
-        Realms *realms = calloc(1, sizeof(*realms));
-        int r;
+        Realms *realms = xcalloc(1, sizeof(*realms));
+        int r = domains_decode(bytes, len, &text);
 
-        if (!realms)
-                return -ENOMEM;
-        r = domains_decode(bytes, len, &text);
         if (r >= 0)
                 r = domains_parse(text, &realms->all);
         if (r >= 0)
@@ -248,10 +245,9 @@ static int check_target(const char *bytes, size_t len, const RealmChange *change
                 return error_set(err, r,
                                  MSG(DOMAINS_CFG_CONTAINS_NUL_BYTE, "domains.cfg contains a NUL byte: repair it first; "
                                                                     "it may be UTF-16 without a byte-order mark"));
-        if (r >= 0)
-                r = domains_parse(*ret_text, &all);
         if (r < 0)
                 return r;
+        TRY(domains_parse(*ret_text, &all));
         digest_sha1_hex(bytes, len, digest);
         if (change->digest && !str_eq(change->digest, digest))
                 return error_set_param(

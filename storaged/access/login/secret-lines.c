@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/message.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define BLANKS " \t\r"
@@ -56,16 +57,14 @@ static size_t measure_name(SecretFormat format, const char *line)
 
 int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *ignored)
 {
-        AUTO_JSON *lines = json_object_new_object();
+        AUTO_JSON *lines = json_empty_object();
         unsigned number = 1;
         int r = 0;
 
         for (const char *line = text; r >= 0 && *line; line = next_line(line), number++) {
                 const char *start = line + strspn(line, BLANKS);
-                AUTO(freep) char *name = strndup(start, measure_name(format, start));
+                AUTO(freep) char *name = xstrndup(start, measure_name(format, start));
 
-                if (!name)
-                        return -ENOMEM;
                 if (strchr("#\n", *start))
                         continue;
                 if (!*name || str_skip(name, "\xef\xbb\xbf"))
@@ -77,7 +76,7 @@ int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *igno
                         r = ignored_add(ignored, (unsigned) json_get_uint(lines, name, 0),
                                         MSG(LINE_REPLACES_ONE, "line %u replaces this one"), number);
                 if (r >= 0 && *name)
-                        r = json_add_uint(lines, name, number);
+                        JSON_SET(lines, J_UINT(name, number));
         }
         return r;
 }
@@ -122,15 +121,12 @@ typedef struct SecretLines {
 static int index_line(SecretIndex *index, const char *line)
 {
         const char *start = line + strspn(line, BLANKS);
-        AUTO(freep) char *name = strndup(start, strcspn(start, index->format == SECRET_SHADOW ? ":\n" : " \n"));
+        AUTO(freep) char *name = xstrndup(start, strcspn(start, index->format == SECRET_SHADOW ? ":\n" : " \n"));
         SecretLines *lines = strmap_get(&index->by_name, name);
 
         if (!lines) {
-                lines = calloc(1, sizeof(*lines));
-                if (!name || !lines || VEC_PUSH(&index->names, lines) < 0) {
-                        free(lines);
-                        return -ENOMEM;
-                }
+                lines = xcalloc(1, sizeof(*lines));
+                VEC_APPEND(&index->names, lines);
                 lines->name = TAKE(name);
                 strmap_add(&index->by_name, &lines->entry, lines->name, lines);
         }

@@ -15,6 +15,7 @@
 #include "access/access.h"
 #include "access/login/session-table.h"
 #include "access/login/state.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
@@ -41,8 +42,8 @@ static void free_table(void *table)
 
 static int parse_table(const char *text, size_t len, void **ret)
 {
-        Records *table = calloc(1, sizeof(*table));
-        int r = table ? session_table_parse(text, table) : -ENOMEM;
+        Records *table = xcalloc(1, sizeof(*table));
+        int r = session_table_parse(text, table);
 
         (void) len;
         if (r >= 0)

@@ -112,14 +112,12 @@ int login_open(Core *c, const char *worker_path)
 {
         const char *slash = strrchr(worker_path, '/');
         AUTO(freep) char *program = NULL;
-        Login *l = c->login = calloc(1, sizeof(*l));
+        Login *l = c->login = xcalloc(1, sizeof(*l));
 
         if (!l)
                 return -ENOMEM;
-        l->attempts = json_object_new_object();
-        l->logouts = json_object_new_object();
-        if (!l->attempts || !l->logouts)
-                return -ENOMEM;
+        l->attempts = json_empty_object();
+        l->logouts = json_empty_object();
         TRY(crypto_make_hex(l->local_key.secret, sizeof(l->local_key.secret)));
         program = xasprintf("%.*sstoraged-login", slash ? (int) (slash + 1 - worker_path) : 0, worker_path);
         return verifiers_new(&l->verifiers, c->event, program);
@@ -138,7 +136,7 @@ void login_close(Core *c)
 
 int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         /* Calls are queued by realm. Pass "file system", which is no realm's name, to get a separate queue. */
         const VerifierCall call = { "path-resolve", args, "file system" };
 

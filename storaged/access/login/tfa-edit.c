@@ -9,6 +9,7 @@
 #include "access/login/tfa.h"
 #include "access/login/totp.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 #define FACTORS_MAX 32 /* for each user, so that nobody can fill the file */
 
@@ -27,9 +28,10 @@ static int edit_locked(Job *j, const ClusterLock *lock, const char *userid, tfa_
         if (strlen(text) != len || factors_parse(text, &file) < 0)
                 return error_set(err, -EBADMSG, MSG(PRIV_TFA_CFG_DAMAGED, "priv/tfa.cfg is damaged: repair it first"));
         users = json_get(file, "users");
-        if (json_object_deep_copy(file, &before, NULL) < 0 ||
-            (!json_get(users, userid) && json_add_new(users, userid, json_object_new_object()) < 0))
+        if (json_object_deep_copy(file, &before, NULL) < 0)
                 return -ENOMEM;
+        if (!json_get(users, userid))
+                JSON_SET(users, J_VALUE(userid, json_empty_object()));
         r = edit(json_get(users, userid), data, err);
         if (json_object_object_length(json_get(users, userid)) == 0)
                 json_object_object_del(users, userid);
@@ -75,20 +77,20 @@ static int mark_user(Job *j, UserConfig *u, void *userid, struct storaged_error 
                 return 0;
         if (user->keys && !str_eq(user->keys, "x") && !str_skip(user->keys, "x!"))
                 return 0;
-        return record_set_text(&user->keys, json_get(users, userid) ? "x" : NULL);
+        record_set_text(&user->keys, json_get(users, userid) ? "x" : NULL);
+        return 0;
 }
 
 static int edit_and_mark(Job *j, const char *userid, tfa_edit_fn edit, const void *data, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, data, err);
+        int r = TRY(job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, data, err));
 
         /*
          * Ignore a failure to update user.cfg, because the second factor is in force anyway, and the user must still
          * receive new recovery keys.
          */
-        if (r >= 0)
-                (void) job_edit_users(j, mark_user, (void *) userid, &ignored);
+        (void) job_edit_users(j, mark_user, (void *) userid, &ignored);
         return r;
 }
 
@@ -107,7 +109,7 @@ typedef struct Addition {
 static int add_totp(json_object *factors, const void *data, struct storaged_error *err)
 {
         const Addition *a = data;
-        AUTO_JSON *used = json_object_new_object();
+        AUTO_JSON *used = json_empty_object();
         const int64_t now = time(NULL);
         char id[CRYPTO_UUID_SIZE];
         Totp totp;
@@ -130,7 +132,8 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
         TRY(factors_add_totp(factors, id, a->change->uri, a->change->description, now));
         /* The code has been shown now, so it must not work for a login. It may already be used up. */
         (void) factors_use_totp(factors, used, a->change->code, now);
-        return json_add_string(a->answer, "id", id);
+        JSON_SET(a->answer, J_STRING("id", id));
+        return 0;
 }
 
 static int add_recovery(json_object *factors, const void *data, struct storaged_error *err)
@@ -143,17 +146,17 @@ static int add_recovery(json_object *factors, const void *data, struct storaged_
                         err, -EEXIST, "type",
                         MSG(USER_ALREADY_RECOVERY_KEYS, "the user already has recovery keys: remove them first"));
         TRY(factors_add_recovery(factors, time(NULL), &keys));
-        TRY(json_add(a->answer, "recovery", keys));
-        return json_add_string(a->answer, "id", "recovery");
+        JSON_SET(a->answer, J_VALUE("recovery", keys), J_STRING("id", "recovery"));
+        return 0;
 }
 
 int job_tfa_add(Job *j, const char *userid, const TfaChange *change, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
-        int r = edit_and_mark(j, userid, change->uri ? add_totp : add_recovery, &(Addition) { change, answer }, err);
+        AUTO_JSON *answer = json_empty_object();
+        int r = TRY(
+                edit_and_mark(j, userid, change->uri ? add_totp : add_recovery, &(Addition) { change, answer }, err));
 
-        if (r >= 0)
-                *ret = TAKE(answer);
+        *ret = TAKE(answer);
         return r;
 }
 
@@ -174,9 +177,10 @@ static int update(json_object *factors, const void *data, struct storaged_error 
                         MSG(RECOVERY_KEYS_CAN_ONLY_ADDED, "recovery keys can only be added and removed"));
         if (!entry)
                 return fail_missing(change->id, err);
-        if (change->enable >= 0 && json_add_new(entry, "enable", json_object_new_boolean(change->enable)) < 0)
-                return -ENOMEM;
-        return json_add_string(entry, "description", change->description);
+        if (change->enable >= 0)
+                JSON_SET(entry, J_BOOLEAN("enable", change->enable));
+        JSON_SET(entry, J_STRING("description", change->description));
+        return 0;
 }
 
 int job_tfa_update(Job *j, const char *userid, const TfaChange *change, struct storaged_error *err)
@@ -214,10 +218,9 @@ static int unlock(json_object *factors, const void *data, struct storaged_error 
 
 static int edit_and_reset(Job *j, const char *userid, tfa_edit_fn edit, struct storaged_error *err)
 {
-        int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, NULL, err);
+        int r = TRY(job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, NULL, err));
 
-        if (r >= 0)
-                tfa_reset_attempts(job_get_core(j), userid);
+        tfa_reset_attempts(job_get_core(j), userid);
         return r;
 }
 

@@ -20,6 +20,7 @@
 #include "access/names.h"
 #include "base/log.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 /* The limits for wrong second factors, which are the same as in Proxmox VE. */
 #define TOTP_FAILURES_MAX 8
@@ -37,7 +38,7 @@ static int parse_file(const char *text, size_t len, void **ret)
 
         if (r == -EBADMSG) {
                 log_error("priv/tfa.cfg is damaged: nobody can log in with a password until it is repaired");
-                file = json_object_new_object();
+                file = json_empty_object();
         }
         *ret = file;
         return file ? 0 : -ENOMEM;
@@ -91,7 +92,7 @@ static int get_factors(Core *c, const char *userid, json_object **ret, struct st
                 return err->code;
         if (!json_get(realm, "tfa") && !factors_are_required(stored))
                 return 0;
-        if (stored ? json_object_deep_copy(stored, &factors, NULL) < 0 : !(factors = json_object_new_object()))
+        if (stored ? json_object_deep_copy(stored, &factors, NULL) < 0 : !(factors = json_empty_object()))
                 return -ENOMEM;
         if (str_eq(domain_get_part(realm, "tfa", "type", type), "oath"))
                 TRY(add_old_keys(c, userid, realm, factors));
@@ -119,28 +120,30 @@ static int copy_locks(json_object *to, const void *data, struct storaged_error *
 {
         json_object *from = (json_object *) data;
         int64_t until = json_get_int(from, FACTORS_LOCKED_UNTIL, 0);
-        int r = until > time(NULL) ? json_add_int(to, FACTORS_LOCKED_UNTIL, until) : 0;
+
+        if (until > time(NULL))
+                JSON_SET(to, J_INT(FACTORS_LOCKED_UNTIL, until));
 
         (void) err;
-        if (r >= 0 && json_get_bool(from, FACTORS_TOTP_LOCKED, false))
-                r = json_add_new(to, FACTORS_TOTP_LOCKED, json_object_new_boolean(true));
-        return r;
+        if (json_get_bool(from, FACTORS_TOTP_LOCKED, false))
+                JSON_SET(to, J_BOOLEAN(FACTORS_TOTP_LOCKED, true));
+        return 0;
 }
 
 int login_add_tfa_locks(Core *c, const char *userid, json_object *row)
 {
-        int r = copy_locks(row, json_get(tfa_get_users(c, NULL), userid), NULL);
-
-        if (r >= 0)
-                r = copy_locks(row, json_get(c->login->attempts, userid), NULL);
-        return r >= 0 && json_get(row, FACTORS_TOTP_LOCKED) ? json_add_bool01(row, FACTORS_TOTP_LOCKED, true) : r;
+        TRY(copy_locks(row, json_get(tfa_get_users(c, NULL), userid), NULL));
+        TRY(copy_locks(row, json_get(c->login->attempts, userid), NULL));
+        if (json_get(row, FACTORS_TOTP_LOCKED))
+                JSON_SET(row, J_BOOL01(FACTORS_TOTP_LOCKED, true));
+        return 0;
 }
 
 /* Returns a new reference to this node's memory of the user's second-factor attempts, or NULL if memory is short. */
 static json_object *get_attempts(const Core *c, const char *userid)
 {
         if (!json_get(c->login->attempts, userid))
-                (void) json_add_new(c->login->attempts, userid, json_tokener_parse("{\"used\":{}}"));
+                JSON_SET(c->login->attempts, J_VALUE(userid, json_tokener_parse("{\"used\":{}}")));
         return json_object_get(json_get(c->login->attempts, userid));
 }
 
@@ -152,7 +155,8 @@ static bool count_up(json_object *attempts, const char *counter, int limit)
 {
         int64_t n = (json_get_int(attempts, counter, 0) + 1) % limit;
 
-        return json_add_int(attempts, counter, n) < 0 || n == 0;
+        JSON_SET(attempts, J_INT(counter, n));
+        return n == 0;
 }
 
 static void count_failure(Job *j, const char *userid, json_object *attempts, bool is_totp)
@@ -164,9 +168,9 @@ static void count_failure(Job *j, const char *userid, json_object *attempts, boo
         if (!locks_totp && !locks_all)
                 return;
         if (locks_totp)
-                (void) json_add_bool01(attempts, FACTORS_TOTP_LOCKED, true);
+                JSON_SET(attempts, J_BOOL01(FACTORS_TOTP_LOCKED, true));
         if (locks_all)
-                (void) json_add_int(attempts, FACTORS_LOCKED_UNTIL, time(NULL) + LOCK_S);
+                JSON_SET(attempts, J_INT(FACTORS_LOCKED_UNTIL, time(NULL) + LOCK_S));
         log_warning("user '%s' is locked out after too many wrong second factors; see 'pvesm user tfa unlock'", userid);
         if (job_tfa_edit(j, userid, LOGIN_LOCK_WAIT_USEC, copy_locks, attempts, &err) < 0)
                 return;
@@ -197,7 +201,7 @@ static int use(json_object *factors, json_object *used, const Response *response
 
 static int use_stored(json_object *factors, const void *response, struct storaged_error *err)
 {
-        AUTO_JSON *used = json_object_new_object();
+        AUTO_JSON *used = json_empty_object();
 
         return use(factors, used, response, err);
 }

@@ -67,11 +67,11 @@ int totp_parse(const char *uri, Totp *ret)
         if (!uri || !str_skip(uri, "otpauth://totp/"))
                 return -EINVAL;
         for (const char *p = strchr(uri, '?'); p; p = strchr(p + 1, '&')) {
-                AUTO(freep) char *pair = strndup(p + 1, strcspn(p + 1, "&"));
-                char *value = pair ? strchr(pair, '=') : NULL;
+                AUTO(freep) char *pair = xstrndup(p + 1, strcspn(p + 1, "&"));
+                char *value = strchr(pair, '=');
 
                 if (!value)
-                        return pair ? -EINVAL : -ENOMEM;
+                        return -EINVAL;
                 *value++ = '\0';
                 if (parse_parameter(pair, value, &totp) < 0)
                         return -EINVAL;

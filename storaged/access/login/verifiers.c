@@ -11,6 +11,7 @@
 
 #include <arpa/inet.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "core/job/helper.h"
@@ -44,11 +45,9 @@ struct Verifiers {
 int verifiers_new(Verifiers **ret, sd_event *event, const char *program)
 {
         static const WorkerLimits limits = { .max_workers = 256, .max_abandoned = 32 };
-        Verifiers *v = calloc(1, sizeof(*v));
+        Verifiers *v = xcalloc(1, sizeof(*v));
         int r;
 
-        if (!v)
-                return -ENOMEM;
         TAILQ_INIT(&v->turns);
         r = helper_init(&v->helper, event, program, &limits, IDLE_USEC);
         if (r < 0)

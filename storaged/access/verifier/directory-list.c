@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "access/login/domains.h"
 #include "access/names.h"
@@ -47,7 +48,7 @@ static void listing_deinit(Listing *l)
 static char *copy_text(const struct berval *value)
 {
         return value && value->bv_val && json_is_utf8(value->bv_val, value->bv_len)
-                       ? strndup(value->bv_val, value->bv_len)
+                       ? xstrndup(value->bv_val, value->bv_len)
                        : NULL;
 }
 
@@ -76,18 +77,19 @@ static int add_user(Listing *l, const Search *s, LDAPMessage *entry, struct stor
         LDAP *ldap = l->directory.ldap;
         AUTO(freep) char *name = first_value(ldap, entry, s->attributes[N_FIELDS]);
         AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry), *key = normalize(dn);
-        AUTO_JSON *user = json_object_new_object();
+        AUTO_JSON *user = json_empty_object();
 
         (void) err;
         if (!name || !key)
                 return 0;
-        TRY(json_add_string(l->names, key, name));
+        JSON_SET(l->names, J_STRING(key, name));
         for (size_t i = 0; i < N_FIELDS; i++) {
                 AUTO(freep) char *value = first_value(ldap, entry, s->attributes[i]);
 
                 JSON_SET(user, J_STRING(fields[i], value));
         }
-        return json_add_new(l->users, name, TAKE(user));
+        JSON_SET(l->users, J_VALUE(name, TAKE(user)));
+        return 0;
 }
 
 static char *name_from_dn(const char *dn)
@@ -102,7 +104,7 @@ static char *name_from_dn(const char *dn)
         return name;
 }
 
-static int add_members(const Listing *l, LDAPMessage *entry, const char *attribute, json_object *members)
+static void add_members(const Listing *l, LDAPMessage *entry, const char *attribute, json_object *members)
 {
         AUTO(ldap_value_free_lenp) struct berval **values = ldap_get_values_len(l->directory.ldap, entry, attribute);
 
@@ -111,10 +113,9 @@ static int add_members(const Listing *l, LDAPMessage *entry, const char *attribu
                 AUTO(ldap_memfreep) char *key = normalize(dn);
                 json_object *name = key ? json_get(l->names, key) : NULL;
 
-                if (name && json_push(members, json_object_get(name)) < 0)
-                        return -ENOMEM;
+                if (name)
+                        json_array_append(members, json_object_get(name));
         }
-        return 0;
 }
 
 /*
@@ -169,11 +170,12 @@ static int add_all_members(const Listing *l, LDAPMessage *entry, const char *att
         char wanted[64];
         int r;
 
-        if (!name)
-                return add_members(l, entry, attribute, members);
+        if (!name) {
+                add_members(l, entry, attribute, members);
+                return 0;
+        }
         while ((r = read_range(name, &next)) >= 0) {
-                if (add_members(l, entry, name, members) < 0)
-                        return -ENOMEM;
+                add_members(l, entry, name, members);
                 if (r == 0)
                         break;
                 (void) snprintf(wanted, sizeof(wanted), "%s" RANGE "%" PRIu64 "-*", attribute, next);
@@ -193,7 +195,7 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
         LDAP *ldap = l->directory.ldap;
         AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry);
         AUTO(freep) char *name = first_value(ldap, entry, s->attributes[2]);
-        AUTO_JSON *members = json_object_new_array();
+        AUTO_JSON *members = json_array();
         int r;
 
         if (!name)
@@ -209,7 +211,7 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
                                  MSG(HAS_SEVERAL_GROUPS_NAMED,
                                      "%s has several groups named '%s': choose one with group_dn or group_filter"),
                                  l->directory.url, name);
-        r = members ? add_all_members(l, entry, s->attributes[0], members) : -ENOMEM;
+        r = add_all_members(l, entry, s->attributes[0], members);
         if (r >= 0)
                 r = add_all_members(l, entry, s->attributes[1], members);
         if (r == -EPROTO)
@@ -219,7 +221,8 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
                                  l->directory.url, name);
         if (r < 0)
                 return r;
-        return json_add(l->groups, name, TAKE(members));
+        JSON_SET(l->groups, J_VALUE(name, TAKE(members)));
+        return 0;
 }
 
 /*
@@ -310,7 +313,7 @@ static char *find_base(const Directory *d)
         AUTO(ldap_msgfreep) LDAPMessage *result = NULL;
 
         if (json_get(d->config, "base_dn"))
-                return strdup(op_get(d->config, "base_dn"));
+                return xstrdup(op_get(d->config, "base_dn"));
         if (ldap_search_ext_s(d->ldap, "", LDAP_SCOPE_BASE, NULL, attributes, 0, NULL, NULL, NULL, 0, &result) !=
             LDAP_SUCCESS)
                 return NULL;
@@ -320,27 +323,21 @@ static char *find_base(const Directory *d)
 int op_ldap_list(json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(listing_deinit)
-        Listing l = { .users = json_object_new_object(),
-                      .groups = json_object_new_object(),
-                      .names = json_object_new_object() };
-        AUTO_JSON *result = json_object_new_object();
+        Listing l = { .users = json_empty_object(), .groups = json_empty_object(), .names = json_empty_object() };
+        AUTO_JSON *result = json_empty_object();
         AUTO(freep) char *base = NULL;
-        int r = directory_open(&l.directory, args, err);
 
-        if (r < 0)
-                return r;
+        TRY(directory_open(&l.directory, args, err));
         base = find_base(&l.directory);
         if (!base)
                 return error_set(err, -EINVAL,
                                  MSG(NO_DEFAULT_NAMING_CONTEXT, "%s has no default naming context: set base_dn"),
                                  l.directory.url);
-        r = list_users(&l, base, err);
-        if (r >= 0 && json_get_int(args, "groups", 0))
-                r = list_groups(&l, base, err);
-        if (r < 0)
-                return r;
-        if (json_add_new(result, "users", TAKE(l.users)) < 0 || json_add_new(result, "groups", TAKE(l.groups)) < 0)
-                return -ENOMEM;
+        TRY(list_users(&l, base, err));
+        if (json_get_int(args, "groups", 0))
+                TRY(list_groups(&l, base, err));
+        JSON_SET(result, J_VALUE("users", TAKE(l.users)));
+        JSON_SET(result, J_VALUE("groups", TAKE(l.groups)));
         *ret = TAKE(result);
         return 0;
 }

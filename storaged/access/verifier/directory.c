@@ -10,8 +10,10 @@
 #include <sys/stat.h>
 
 #include "access/login/domains.h"
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/message.h"
+#include "base/try.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 #define FAILOVER_S 3 /* when to try the second server; clients wait only 5 s for a login */
@@ -181,8 +183,8 @@ static char *read_password(json_object *args, const char *directory)
         AUTO(freep) char *path = NULL;
         char *text = NULL;
 
-        if (str_printf(&path, "%s/%s/%s.pw", op_get(args, "priv"), directory, op_get(args, "realm")) < 0 ||
-            fs_read_file(path, 8192, &text, NULL) < 0)
+        path = xasprintf("%s/%s/%s.pw", op_get(args, "priv"), directory, op_get(args, "realm"));
+        if (fs_read_file(path, 8192, &text, NULL) < 0)
                 return NULL;
         text[strcspn(text, "\r\n")] = '\0';
         return text;
@@ -222,14 +224,12 @@ static int find_user(const Directory *d, const char *user, char **ret_dn, struct
         char *no_attributes[] = { LDAP_NO_ATTRS, NULL };
         AUTO(ldap_msgfreep) LDAPMessage *result = NULL;
         AUTO(freep) char *filter = NULL;
-        int status, n, r;
+        int status, n;
 
         if (ldap_bv2escaped_filter_value(&name, &escaped) != 0)
                 return -ENOMEM;
-        r = str_printf(&filter, "(%s=%s)", json_get_string(d->config, "user_attr") ?: "uid", escaped.bv_val ?: "");
+        filter = xasprintf("(%s=%s)", json_get_string(d->config, "user_attr") ?: "uid", escaped.bv_val ?: "");
         ber_memfree(escaped.bv_val);
-        if (r < 0)
-                return r;
         status = ldap_search_ext_s(d->ldap, op_get(d->config, "base_dn"), LDAP_SCOPE_SUBTREE, filter, no_attributes, 0,
                                    NULL, NULL, NULL, 0, &result);
         if (status != LDAP_SUCCESS)
@@ -246,23 +246,17 @@ int op_ldap_check(json_object *args, json_object **ret, struct storaged_error *e
         AUTO(directory_deinit) Directory d = { .config = json_get(args, "config") };
         AUTO(ldap_memfreep) char *dn = NULL;
         const char *user = op_get(args, "user"), *password = op_get(args, "password");
-        int status, r;
+        int status;
 
         (void) ret;
         if (domain_is_type(d.config, "ad")) {
                 const char *domain = strchr(user, '@') ? "" : op_get(d.config, "domain");
-                AUTO(freep) char *name = NULL;
+                AUTO(freep) char *name = xasprintf("%s%s%s", user, domain[0] ? "@" : "", domain);
 
-                r = str_printf(&name, "%s%s%s", user, domain[0] ? "@" : "", domain);
-                if (r < 0)
-                        return r;
                 return open_as(&d, name, password, err);
         }
-        r = directory_open(&d, args, err);
-        if (r >= 0)
-                r = find_user(&d, user, &dn, err);
-        if (r < 0)
-                return r;
+        TRY(directory_open(&d, args, err));
+        TRY(find_user(&d, user, &dn, err));
         status = bind_as(&d, dn, password);
         if (status == LDAP_INVALID_CREDENTIALS)
                 return error_set(err, -EKEYREJECTED, MSG(WRONG_PASSWORD, "wrong password"));

@@ -26,7 +26,7 @@ static int converse(int n, const struct pam_message **messages, struct pam_respo
                 return PAM_BUF_ERR;
         for (int i = 0; i < n; i++)
                 if (messages[i]->msg_style == PAM_PROMPT_ECHO_OFF)
-                        responses[i].resp = strdup(op_get(args, "password"));
+                        responses[i].resp = xstrdup(op_get(args, "password"));
         *ret = responses;
         return PAM_SUCCESS;
 }
@@ -62,13 +62,11 @@ static int transact(json_object *args, const char *service, int (*step)(pam_hand
 {
         const struct pam_conv conversation = { converse, args };
         const char *root = op_get(args, "root"), *address = op_get(args, "address");
-        AUTO(freep) char *directory = NULL;
+        AUTO(freep) char *directory = xasprintf("%s/etc/pam.d", root);
         pam_handle_t *pam = NULL;
         bool is_private, is_change = step == change_password;
-        int status, r = str_printf(&directory, "%s/etc/pam.d", root);
+        int status, r = 0;
 
-        if (r < 0)
-                return r;
         is_private = root[0] && access(directory, F_OK) == 0;
         if (is_change && root[0] && !is_private)
                 return error_set(err, -EPERM,

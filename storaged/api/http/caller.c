@@ -10,6 +10,7 @@
 #include "access/login.h"
 #include "access/login/credentials.h"
 #include "api/http/throttle.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/strmap.h"
 #include "base/try.h"
@@ -36,9 +37,7 @@ int request_set_user(Request *r, const char *name)
         if (!known) {
                 size_t size = strlen(name) + 1;
 
-                known = calloc(1, sizeof(*known) + size);
-                if (!known)
-                        return -ENOMEM;
+                known = xcalloc(1, sizeof(*known) + size);
                 (void) memcpy(known->text, name, size);
                 strmap_add(&names, &known->entry, known->text, known);
         }

@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <gnutls/gnutls.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "wire/network.h"
 
@@ -222,9 +223,9 @@ void connection_note_caller(Connection *l)
 Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection)
 {
         int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        AUTO(freep) Connection *l = calloc(1, sizeof(*l));
+        AUTO(freep) Connection *l = xcalloc(1, sizeof(*l));
 
-        if (!l || peer_new(&l->peer, set->core->event, fd, on_peer, l) < 0) {
+        if (peer_new(&l->peer, set->core->event, fd, on_peer, l) < 0) {
                 (void) shutdown(fd, SHUT_RDWR);
                 return NULL;
         }

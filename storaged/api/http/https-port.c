@@ -91,7 +91,8 @@ static void announce(const Listener *l)
                         NI_NUMERICHOST | NI_NUMERICSERV) != 0)
                 return;
         log_info("listening for HTTPS on %s port %s: the web interface and the API", host, port);
-        if (str_printf(&line, "%s %s\n", host, port) < 0 || fs_write_atomic(l->path, line, strlen(line), 0644) < 0)
+        line = xasprintf("%s %s\n", host, port);
+        if (fs_write_atomic(l->path, line, strlen(line), 0644) < 0)
                 log_warning("can't write %s", l->path);
 }
 

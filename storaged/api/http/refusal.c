@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "base/try.h"
+#include "base/alloc.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -38,7 +38,7 @@ static int complete_body(const Request *r, json_object *body, const char *messag
 {
         int code = (int) json_get_int(body, "status", r->status);
 
-        TRY(json_add_int(body, "code", code));
+        JSON_SET(body, J_INT("code", code));
         if (json_get(body, "status"))
                 JSON_SET(body, J_INT("status", status_for_clients(r, code)));
         if (!json_get(body, "errors"))
@@ -70,9 +70,7 @@ int refusal_translate(Request *r, StrBuf *ret)
         if (!message)
                 return 0;
         text = complete_body(r, body, message) >= 0 ? json_text(body) : NULL;
-        copy = text ? strdup(text) : NULL;
-        if (!copy)
-                return -ENOMEM;
+        copy = xstrdup(text);
         free(r->body);
         r->body = copy;
         r->body_len = strlen(copy);

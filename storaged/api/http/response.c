@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #include "api/http/refusal.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/message.h"
@@ -186,11 +187,9 @@ void response_refuse_local(Exchange *x)
 
         if (!info || !r->body)
                 return;
-        if (str_printf(&text,
-                       "HTTP/1.1 %d %s\r\nConnection: close\r\nContent-Type: " REQUEST_JSON_TYPE
-                       "\r\nContent-Length: %zu\r\n\r\n%s",
-                       r->status, MHD_get_reason_phrase_for((unsigned) r->status), r->body_len, r->body) < 0)
-                return;
+        text = xasprintf("HTTP/1.1 %d %s\r\nConnection: close\r\nContent-Type: " REQUEST_JSON_TYPE
+                         "\r\nContent-Length: %zu\r\n\r\n%s",
+                         r->status, MHD_get_reason_phrase_for((unsigned) r->status), r->body_len, r->body);
         if (send(info->connect_fd, text, strlen(text), MSG_NOSIGNAL) > 0)
                 x->refused_usec = now_usec();
 }

@@ -11,6 +11,8 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
+
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./"
 #define HTML "text/html;charset=UTF-8"
 #define TEXT "text/plain;charset=UTF-8"
@@ -75,8 +77,7 @@ static bool open_file(const Request *r, const char *dir, const char *path, WebFi
 
                 if (coding && !http_accepts_encoding(request_header(r, "Accept-Encoding"), coding))
                         continue;
-                if (str_printf(&name, "%s%s%s", dir, path, variants[i][1]) < 0)
-                        return false;
+                name = xasprintf("%s%s%s", dir, path, variants[i][1]);
                 fd = open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
                 if (fd < 0 || fstat(fd, &ret->st) < 0 || !S_ISREG(ret->st.st_mode))
                         continue;
@@ -120,8 +121,8 @@ bool web_has_target(const char *target)
 
 void web_serve(Request *r, const char *dir)
 {
-        AUTO(freep) char *path = strndup(r->target, strcspn(r->target, "?#"));
-        int n = path ? 0 : -ENOMEM;
+        AUTO(freep) char *path = xstrndup(r->target, strcspn(r->target, "?#"));
+        int n = 0;
         WebFile f;
 
         for (size_t i = 0; n >= 0 && i < sizeof(headers) / sizeof(headers[0]); i++)

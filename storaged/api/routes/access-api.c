@@ -2,6 +2,7 @@
 /* What the routes for users, tokens, groups, roles, ACLs and pools have in common. */
 #include "api/routes/access-api.h"
 
+#include "base/try.h"
 #include "core/job/job.h"
 #include "wire/json.h"
 
@@ -22,11 +23,10 @@ static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
 int job_change_users(Job *j, const Request *r, users_change_fn fn, json_object **ret, struct storaged_error *err)
 {
         Pending p = { .change.request = r, .fn = fn };
-        int n = job_edit_users(j, edit, &p, err);
+        int n = TRY(job_edit_users(j, edit, &p, err));
         AUTO_JSON *result = p.change.result;
 
-        if (n >= 0)
-                *ret = TAKE(result);
+        *ret = TAKE(result);
         return n;
 }
 
@@ -60,9 +60,10 @@ const void *request_find_record(Request *r, const Records *records, const char *
         return found;
 }
 
-int request_copy_text(const Request *r, const char *param, char **field)
+void request_copy_text(const Request *r, const char *param, char **field)
 {
-        return request_get(r, param) ? record_set_text(field, request_get(r, param)) : 0;
+        if (request_get(r, param))
+                record_set_text(field, request_get(r, param));
 }
 
 int request_get_words(const Request *r, const char *param, StrList *ret)

@@ -33,7 +33,7 @@ void *record_lookup(const Records *records, const char *kind, const char *param,
  */
 const void *request_find_record(Request *r, const Records *records, const char *kind, const char *param);
 /* Sets the text if the parameter was given. */
-int request_copy_text(const Request *r, const char *param, char **field);
+void request_copy_text(const Request *r, const char *param, char **field);
 /* The words of a list parameter; none if it was not given. */
 int request_get_words(const Request *r, const char *param, StrList *ret);
 /* Adds a member whose value is the words, joined by commas. */

@@ -129,17 +129,16 @@ static int collect_subjects(const UsersChange *c, const char *param, const char 
                             StrList *subjects, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int n = request_get_words(c->request, param, &names);
 
-        for (size_t i = 0; n >= 0 && i < names.n; i++) {
-                AUTO(freep) char *subject = NULL;
+        TRY(request_get_words(c->request, param, &names));
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *subject = xasprintf("%s%s", known == &c->users->groups ? "@" : "", names.items[i]);
 
-                subject = xasprintf("%s%s", known == &c->users->groups ? "@" : "", names.items[i]);
                 if (!is_leftover(c, subject, NULL) && !record_lookup(known, kind, param, names.items[i], err))
                         return -ENOENT;
-                n = members_set(subjects, subject, true);
+                TRY(members_set(subjects, subject, true));
         }
-        return n;
+        return 0;
 }
 
 static int set_role(UsersChange *c, const char *path, const StrList *subjects, const char *role,
@@ -226,19 +225,21 @@ static int add_permissions(const Request *r, const UserConfig *u, StrBuf *to, st
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         bool is_token = token_id_get_name(subject);
         char path[ACL_PATH_MAX];
-        int n;
 
         if (!record_lookup(is_token ? &u->tokens : &u->users, is_token ? "token" : "user", "userid", subject, err) ||
             (wanted && get_path(r, path, err) < 0))
                 return err->code;
-        n = wanted ? strlist_adds(&paths, path) : rights_list_paths(u, &paths);
-        for (size_t i = 0; n >= 0 && i < paths.n; i++) {
+        if (wanted)
+                strlist_append(&paths, path);
+        else
+                TRY(rights_list_paths(u, &paths));
+        for (size_t i = 0; i < paths.n; i++) {
                 Rights rights = rights_get(u, subject, paths.items[i]);
 
                 if (wanted || rights.all)
                         write_rights(to, wanted ?: paths.items[i], rights);
         }
-        return n;
+        return 0;
 }
 
 static void get_permissions(Request *r)

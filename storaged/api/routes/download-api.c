@@ -135,17 +135,13 @@ static int export_there(Download *d, int *fd, struct storaged_error *err)
         const Request *r = d->request;
         AUTO(strbuf_deinit) StrBuf target = STRBUF_INIT;
         LinkCall call = { .node = r->to_node, .method = "GET", .user = r->user };
-        int n;
 
         stream_make_token(d->token);
         strbuf_addf(&target, "/api2/json/nodes/%s/storage/%s/download?stream=%s", r->to_node, request_get(r, "storage"),
                     d->token);
         everywhere_add_param(&target, "volume", request_get(r, "volume"));
-        n = fcntl(*fd, F_SETFL, O_NONBLOCK) < 0 ? -errno : strbuf_error(&target);
-        if (n >= 0)
-                n = stream_offer(d->core, d->token, *fd);
-        if (n < 0)
-                return n;
+        TRY(fcntl(*fd, F_SETFL, O_NONBLOCK) < 0 ? -errno : strbuf_error(&target));
+        TRY(stream_offer(d->core, d->token, *fd));
         *fd = -EBADF;
         call.target = target.data;
         return links_pass_on(d->core->links, &call, on_exported_there, d, err);
@@ -165,12 +161,15 @@ static int name_file(const Request *r, const char *volname, char **ret, struct s
         volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
         TRY(volume_info(r->core, volid, &info, err));
         TRY(http_normalize_filename(volname, &name));
-        if (!str_eq(json_get_string(info, "vtype"), "images"))
-                return str_printf(ret, "%s", name);
+        if (!str_eq(json_get_string(info, "vtype"), "images")) {
+                *ret = xasprintf("%s", name);
+                return 0;
+        }
         dot = strrchr(name, '.');
         if (dot && str_eq(dot + 1, json_get_string(info, "format")))
                 *dot = '\0';
-        return str_printf(ret, "%s.raw", name);
+        *ret = xasprintf("%s.raw", name);
+        return 0;
 }
 
 static int download_start(Download *d, const char *volname, struct storaged_error *err)

@@ -67,8 +67,10 @@ static int change(UsersChange *c, struct storaged_error *err)
         group = record_lookup(&c->users->groups, "group", "groupid", id, err);
         if (!group)
                 return -ENOENT;
-        if (op != GROUP_DELETE)
-                return request_copy_text(c->request, "comment", &group->record.comment);
+        if (op != GROUP_DELETE) {
+                request_copy_text(c->request, "comment", &group->record.comment);
+                return 0;
+        }
         users_remove_group(c->users, id);
         return 0;
 }

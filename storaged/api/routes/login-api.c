@@ -5,6 +5,7 @@
 #include "access/access.h"
 #include "access/login.h"
 #include "access/names.h"
+#include "api/params-decode.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/parse.h"
@@ -69,25 +70,21 @@ void login_api_run(Request *r, const char *name,
 int login_api_check_user(const Request *r, struct storaged_error *err)
 {
         const char *userid = request_get(r, "userid");
-        int n = access_check_known(r->core, err);
 
-        if (n >= 0 && !records_find(&access_get_users(r->core)->users, userid))
+        TRY(access_check_known(r->core, err));
+        if (!records_find(&access_get_users(r->core)->users, userid))
                 return error_set_param(err, -ENOENT, "userid", MSG(USER_NOT_EXIST, "user '%s' does not exist"), userid);
-        return n;
+        return 0;
 }
 
 int login_api_confirm(Job *j, const Request *r, const char *param, struct storaged_error *err)
 {
         if (!str_eq(r->user, ROOT_USER)) {
-                int n;
-
                 if (!request_get(r, param))
                         return error_set_param(
                                 err, -EINVAL, param,
                                 MSG(CONFIRM_CHANGE_OWN_PASSWORD, "confirm this change with your own password"));
-                n = job_login_confirm(j, r->user, request_get(r, param), r->address, err);
-                if (n < 0)
-                        return n;
+                TRY(job_login_confirm(j, r->user, request_get(r, param), r->address, err));
         }
         return login_api_check_user(r, err);
 }
@@ -113,17 +110,9 @@ static void get_ticket(Request *r)
 static int run_login(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;
-        const LoginAttempt attempt = {
-                .username = request_get(r, "username"),
-                .password = request_get(r, "password"),
-                .address = r->address,
-                .realm = request_get(r, "realm"),
-                .otp = request_get(r, "otp"),
-                .challenge = request_get(r, "tfa-challenge"),
-                .path = request_get(r, "path"),
-                .privileges = request_get(r, "privs"),
-        };
+        LoginAttempt attempt = { .address = r->address };
 
+        PARAMS_DECODE(&r->params, r->route->params, LoginAttempt, &attempt);
         if (!attempt.path != !attempt.privileges)
                 return error_set_param(err, -EINVAL, attempt.path ? "privs" : "path",
                                        MSG(PATH_PRIVS_MUST_GIVEN_TOGETHER, "path and privs must be given together"));
@@ -198,18 +187,18 @@ static void put_password(Request *r)
 }
 
 static const ParamSpec ticket_params[] = {
-        { .name = "username",
-          .flags = PARAM_REQUIRED,
-          .max_length = 256,
-          .description = "NAME@REALM, or NAME with `realm`." },
-        { .name = "realm", .flags = PARAM_EMPTY, .max_length = 32, .description = "The user's realm." },
-        { .name = "password",
-          .flags = PARAM_REQUIRED | PARAM_EMPTY | PARAM_MULTILINE,
-          .description = "The password, or a valid ticket to renew. With tfa-challenge: the second factor." },
-        { .name = "otp", .flags = PARAM_EMPTY, .description = "The second factor: totp:CODE or recovery:KEY." },
-        { .name = "tfa-challenge", .description = "The ticket of an answer with NeedTFA." },
-        { .name = "path", .max_length = 256, .description = "Only check that the user has `privs` on this path." },
-        { .name = "privs", .flags = PARAM_LIST, .description = "The privileges to check." },
+        OPTION(LoginAttempt, username, "username", PARAM_STRING, "NAME@REALM, or NAME with `realm`.",
+               .flags = PARAM_REQUIRED, .max_length = 256),
+        OPTION(LoginAttempt, realm, "realm", PARAM_STRING, "The user's realm.", .flags = PARAM_EMPTY, .max_length = 32),
+        OPTION(LoginAttempt, password, "password", PARAM_STRING,
+               "The password, or a valid ticket to renew. With tfa-challenge: the second factor.",
+               .flags = PARAM_REQUIRED | PARAM_EMPTY | PARAM_MULTILINE),
+        OPTION(LoginAttempt, otp, "otp", PARAM_STRING, "The second factor: totp:CODE or recovery:KEY.",
+               .flags = PARAM_EMPTY),
+        OPTION(LoginAttempt, challenge, "tfa-challenge", PARAM_STRING, "The ticket of an answer with NeedTFA."),
+        OPTION(LoginAttempt, path, "path", PARAM_STRING, "Only check that the user has `privs` on this path.",
+               .max_length = 256),
+        OPTION(LoginAttempt, privileges, "privs", PARAM_STRING, "The privileges to check.", .flags = PARAM_LIST),
         { .name = "new-format", .type = PARAM_BOOLEAN, .description = "Ignored." },
         { 0 },
 };

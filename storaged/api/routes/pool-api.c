@@ -5,6 +5,7 @@
  */
 #include "access/names.h"
 #include "api/routes/access-api.h"
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "core/config/config.h"
@@ -22,8 +23,8 @@ static void write_ids(StrBuf *b, const Request *r, const char *key, const char *
         AUTO(strlist_deinit) StrList shown = STRLIST_INIT;
 
         for (size_t i = 0; i < ids->n; i++)
-                if (!access_is_denied(r->core, r->user, path, ids->items[i]) && strlist_adds(&shown, ids->items[i]) < 0)
-                        b->error = -ENOMEM;
+                if (!access_is_denied(r->core, r->user, path, ids->items[i]))
+                        strlist_append(&shown, ids->items[i]);
         jsonw_add_joined(b, key, &shown);
 }
 
@@ -38,9 +39,9 @@ static void write_properties(StrBuf *b, const Request *r, const Pool *pool)
 static void write_storage(StrBuf *b, const Core *c, const StorageConfig *s)
 {
         const char *node = s->nodes.n == 0 || strlist_has(&s->nodes, c->node) ? c->node : s->nodes.items[0];
-        AUTO(freep) char *id = NULL, *content = content_mask_to_text(s->contents);
+        AUTO(freep) char *id = xasprintf("storage/%s/%s", node, s->id), *content = content_mask_to_text(s->contents);
 
-        if (!content || str_printf(&id, "storage/%s/%s", node, s->id) < 0)
+        if (!content)
                 b->error = -ENOMEM;
         jsonw_object_begin(b);
         jsonw_add_string(b, "id", id);
@@ -110,8 +111,7 @@ static int write_pool(Job *j, const Request *r, const Pool *pool, StrBuf *b, str
                         write_storage(b, r->core, s);
         }
         for (size_t i = 0; i < pool->guests.n; i++) /* copied, because the pool may be gone after the wait */
-                if (strlist_adds(&guests, pool->guests.items[i]) < 0)
-                        b->error = -ENOMEM;
+                strlist_append(&guests, pool->guests.items[i]);
         n = guests.n > 0 ? job_in_io_thread(j, write_guests, &members, err) : 0;
         jsonw_array_end(b);
         jsonw_object_end(b);
@@ -188,7 +188,10 @@ static int add(UsersChange *c, struct storaged_error *err)
         if (slash && !record_lookup(&c->users->pools, "parent pool", "poolid", parent, err))
                 return -ENOENT;
         pool = records_ensure(&c->users->pools, id, sizeof(*pool));
-        return pool ? request_copy_text(c->request, "comment", &pool->record.comment) : -ENOMEM;
+        if (!pool)
+                return -ENOMEM;
+        request_copy_text(c->request, "comment", &pool->record.comment);
+        return 0;
 }
 
 static int check_new_storage(const UsersChange *c, const char *id, struct storaged_error *err)
@@ -271,7 +274,8 @@ static int modify(UsersChange *c, struct storaged_error *err)
                 return -ENOENT;
         TRY(set_members(c, &guests, &pool->guests, err));
         TRY(set_members(c, &storages, &pool->storages, err));
-        return request_copy_text(c->request, "comment", &pool->record.comment);
+        request_copy_text(c->request, "comment", &pool->record.comment);
+        return 0;
 }
 
 /*

@@ -94,23 +94,23 @@ static json_object *list_realms(json_object *all)
 
 static json_object *describe(Core *c, json_object *realm)
 {
-        AUTO_JSON *row = json_object_new_object();
-        int n = json_add_string(row, "type", json_get_string(realm, "type"));
+        AUTO_JSON *row = JSON_OBJECT(J_STRING("type", json_get_string(realm, "type")));
 
         /* Only known options are shown. Others may be secrets, like the client-key of OpenID. */
-        for (const ParamSpec *o = options; n >= 0 && o->name; o++) {
+        for (const ParamSpec *o = options; o->name; o++) {
                 json_object *value = json_get(realm, o->name);
 
                 if (!value || str_eq(o->name, "password"))
                         continue;
                 if (o->type == PARAM_BOOLEAN)
-                        n = json_add_bool01(row, o->name, domain_get_flag(realm, o->name, false));
+                        JSON_SET(row, J_BOOL01(o->name, domain_get_flag(realm, o->name, false)));
                 else if (o->type == PARAM_INTEGER)
-                        n = json_add_int(row, o->name, json_object_get_int(value));
+                        JSON_SET(row, J_INT(o->name, json_object_get_int(value)));
                 else
-                        n = json_add(row, o->name, json_object_get(value));
+                        json_set_or_null(row, o->name, json_object_get(value));
         }
-        return n < 0 || json_add_string(row, "digest", realm_get_digest(c)) < 0 ? NULL : TAKE(row);
+        JSON_SET(row, J_STRING("digest", realm_get_digest(c)));
+        return TAKE(row);
 }
 
 static void get(Request *r)
@@ -128,18 +128,21 @@ static void get(Request *r)
 /* Adds the given parameters of `specs` as strings, and empty ones as null. */
 static int collect(const Request *r, const ParamSpec *specs, json_object *to)
 {
-        int n = to ? 0 : -ENOMEM;
-
-        for (const ParamSpec *o = specs; n >= 0 && o->name; o++) {
+        if (!to)
+                TRY(-ENOMEM);
+        for (const ParamSpec *o = specs; o->name; o++) {
                 const char *value = request_get(r, o->name);
 
                 if (value && o->type == PARAM_BOOLEAN)
                         value = params_get_bool(&r->params, o->name, false) ? "1" : "0";
-                if (value)
-                        n = value[strspn(value, " ")] ? json_add_string(to, o->name, value)
-                                                      : json_add(to, o->name, NULL);
+                if (value) {
+                        if (value[strspn(value, " ")])
+                                JSON_SET(to, J_STRING(o->name, value));
+                        else
+                                json_set_or_null(to, o->name, NULL);
+                }
         }
-        return n;
+        return 0;
 }
 
 static int collect_deleted(const Request *r, RealmChange *change, struct storaged_error *err)
@@ -155,7 +158,7 @@ static int collect_deleted(const Request *r, RealmChange *change, struct storage
                         return error_set_param(err, -EINVAL, "delete",
                                                MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                names.items[i]);
-                n = json_add(change->options, names.items[i], NULL);
+                json_set_or_null(change->options, names.items[i], NULL);
         }
         if (strlist_has(&names, "password"))
                 change->password = "";
@@ -164,7 +167,7 @@ static int collect_deleted(const Request *r, RealmChange *change, struct storage
 
 static int run_change(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *given = json_object_new_object();
+        AUTO_JSON *given = json_empty_object();
         RealmChange change = {
                 .name = request_get(r, "realm"),
                 .type = request_get(r, "type"),
@@ -189,11 +192,10 @@ static int run_change(Job *j, Request *r, json_object **ret, struct storaged_err
 
 static int run_remove(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        int n = job_realm_remove(j, request_get(r, "realm"), err);
+        int n = TRY(job_realm_remove(j, request_get(r, "realm"), err));
 
         (void) ret;
-        if (n >= 0)
-                log_info("%s removed realm '%s'", r->user, request_get(r, "realm"));
+        log_info("%s removed realm '%s'", r->user, request_get(r, "realm"));
         return n;
 }
 
@@ -204,7 +206,7 @@ static int may_sync(const Request *r, struct storaged_error *err)
 
 static int run_sync(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *given = json_object_new_object();
+        AUTO_JSON *given = json_empty_object();
 
         (void) ret;
         TRY(collect(r, r->route->params, given));

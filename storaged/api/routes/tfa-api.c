@@ -40,8 +40,8 @@ static json_object *list_users(const Request *r, json_object *users)
                         continue;
                 row = JSON_OBJECT(J_STRING("userid", userid));
                 json_array_append(rows, row);
-                if (json_add_new(row, "entries", factors_list(factors)) < 0 ||
-                    login_add_tfa_locks(r->core, userid, row) < 0)
+                JSON_SET(row, J_VALUE("entries", json_checked(factors_list(factors))));
+                if (login_add_tfa_locks(r->core, userid, row) < 0)
                         return NULL;
         }
         return TAKE(rows);
@@ -91,15 +91,12 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
                 return error_set_param(
                         err, -EINVAL, "totp",
                         MSG(TYPE_TOTP_NEEDS_PARAMETER, "type totp needs this parameter, and no other type takes it"));
-        n = login_api_confirm(j, r, "password", err);
-        if (n < 0)
-                return n;
+        TRY(login_api_confirm(j, r, "password", err));
         if (r->route->op == TFA_ADD)
-                n = job_tfa_add(j, userid, &change, ret, err);
+                n = TRY(job_tfa_add(j, userid, &change, ret, err));
         else
-                n = (r->route->op == TFA_UPDATE ? job_tfa_update : job_tfa_remove)(j, userid, &change, err);
-        if (n >= 0)
-                log_info("%s %s a second factor of user '%s'", r->user, done[r->route->op], userid);
+                n = TRY((r->route->op == TFA_UPDATE ? job_tfa_update : job_tfa_remove)(j, userid, &change, err));
+        log_info("%s %s a second factor of user '%s'", r->user, done[r->route->op], userid);
         return n;
 }
 

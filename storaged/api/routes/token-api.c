@@ -98,13 +98,15 @@ static void get_token(Request *r)
                 request_fail(r, err.code, &err);
 }
 
-static int set_properties(const Request *r, Token *token)
+static void set_properties(const Request *r, Token *token)
 {
         token->is_separated = params_get_bool(&r->params, "privsep", token->is_separated);
         token->expire = params_get_int(&r->params, "expire", token->expire);
-        if (request_get(r, "delete"))
-                return record_set_text(&token->record.comment, NULL);
-        return request_copy_text(r, "comment", &token->record.comment);
+        if (request_get(r, "delete")) {
+                record_set_text(&token->record.comment, NULL);
+                return;
+        }
+        request_copy_text(r, "comment", &token->record.comment);
 }
 
 static int make_secret(UsersChange *c, const Token *token, struct storaged_error *err)
@@ -152,9 +154,9 @@ static int add(UsersChange *c, struct storaged_error *err)
                 return -ENOMEM;
         token->user = user;
         token->is_separated = true;
-        c->result = json_object_new_object();
-        if (set_properties(c->request, token) < 0 || json_add_new(c->result, "info", token_to_json(token)) < 0)
-                return -ENOMEM;
+        c->result = json_empty_object();
+        set_properties(c->request, token);
+        JSON_SET(c->result, J_VALUE("info", json_checked(token_to_json(token))));
         return make_secret(c, token, err);
 }
 
@@ -164,8 +166,8 @@ static int modify(UsersChange *c, struct storaged_error *err)
 
         if (!token)
                 return err->code;
-        if (set_properties(c->request, token) >= 0)
-                c->result = token_to_json(token);
+        set_properties(c->request, token);
+        c->result = token_to_json(token);
         if (!c->result)
                 return -ENOMEM;
         return params_get_bool(&c->request->params, "regenerate", false) ? make_secret(c, token, err) : 0;

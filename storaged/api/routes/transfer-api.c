@@ -44,13 +44,9 @@ static int make_args(const Request *r, const char *filename, json_object **ret, 
         if (n < 0)
                 return error_set_param(err, -EINVAL, "filename", MSG(INVALID_FILE_NAME, "invalid file name '%s'"),
                                        filename);
-        n = content_check_target(r, request_get(r, "content"), name, err);
-        if (n >= 0)
-                n = check_checksum(r, err);
-        if (n < 0)
-                return n;
-        if (json_add_string(args, "filename", name) < 0 || json_add_string(args, "user", r->user) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        TRY(content_check_target(r, request_get(r, "content"), name, err));
+        TRY(check_checksum(r, err));
+        JSON_SET(args, J_STRING("filename", name), J_STRING("user", r->user));
         *ret = TAKE(args);
         return 0;
 }
@@ -61,10 +57,10 @@ static void on_offset(void *userdata, const Reply *reply, const struct storaged_
 {
         AUTO_JSON *o = NULL;
 
-        if (err || json_parse(reply->raw, reply->raw_len, &o) < 0 || json_add_uint(o, "piece", REQUEST_BODY_MAX) < 0)
+        if (err || json_parse(reply->raw, reply->raw_len, &o) < 0 || !o)
                 request_fail(userdata, -ENOMEM, err);
         else
-                request_reply(userdata, o);
+                request_reply(userdata, JSON_WITH(o, J_UINT("piece", REQUEST_BODY_MAX)));
 }
 
 static void handle_partial(Request *r)
@@ -120,10 +116,7 @@ static void finish_rest(Request *r)
 
 static void remove_upload(Request *r)
 {
-        AUTO_JSON *args = json_object_new_object();
-
-        volume_handle_args(r, VOLUME_PARTIAL_REMOVE, NULL,
-                           json_add_string(args, "key", request_get(r, "id")) < 0 ? NULL : TAKE(args));
+        volume_handle_args(r, VOLUME_PARTIAL_REMOVE, NULL, JSON_OBJECT(J_STRING("key", request_get(r, "id"))));
 }
 
 /* --- the route download-url, which downloads a file from a URL to a storage */
@@ -208,13 +201,13 @@ static void describe_appliance(Request *r)
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *volname = request_get_volname(r, &err);
         AUTO(freep) char *program = core_locate_file(r->core, "storaged-ovf");
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         if (!volname)
                 request_fail(r, -EINVAL, &err);
         else
                 volume_handle_args(r, VOLUME_APPLIANCE, volname,
-                                   !program || json_add_string(args, "program", program) < 0 ? NULL : TAKE(args));
+                                   program ? JSON_WITH(TAKE(args), J_STRING("program", program)) : NULL);
 }
 
 /* --- the tables of parameters and routes */

@@ -3,8 +3,10 @@
 #include "access/login.h"
 #include "access/names.h"
 #include "api/routes/access-api.h"
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/job.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define SEE_USER (PRIV_USER_MODIFY | PRIV_SYS_AUDIT)
@@ -33,8 +35,7 @@ static void write_groups_and_tokens(StrBuf *b, const UserConfig *u, const User *
         AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
 
         for (size_t i = 0; i < user->groups.n; i++)
-                if (strlist_adds(&groups, user->groups.items[i]->record.id) < 0)
-                        b->error = -ENOMEM;
+                strlist_append(&groups, user->groups.items[i]->record.id);
         if (is_row)
                 jsonw_add_joined(b, "groups", &groups);
         else
@@ -45,9 +46,9 @@ static void write_groups_and_tokens(StrBuf *b, const UserConfig *u, const User *
 
 static void write_row(StrBuf *b, const Request *r, const UserConfig *u, const User *user)
 {
-        AUTO_JSON *locks = json_object_new_object();
+        AUTO_JSON *locks = json_empty_object();
 
-        if (!locks || login_add_tfa_locks(r->core, user->record.id, locks) < 0) {
+        if (login_add_tfa_locks(r->core, user->record.id, locks) < 0) {
                 b->error = -ENOMEM;
                 return;
         }
@@ -121,9 +122,9 @@ static int set_groups(const UsersChange *c, const char *id, struct storaged_erro
                 if (is_member == was_member)
                         continue;
                 if (!access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
-                        n = access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", group->record.id, err);
-                if (n >= 0)
-                        n = members_set(&group->users, id, is_member);
+                        TRY(access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", group->record.id,
+                                           err));
+                TRY(members_set(&group->users, id, is_member));
         }
         return n;
 }
@@ -165,11 +166,11 @@ static int set_properties(const UsersChange *c, User *user, struct storaged_erro
                                                                        "only root@pam may change its credentials"));
         user->is_enabled = params_get_bool(&r->params, "enable", user->is_enabled);
         user->expire = params_get_int(&r->params, "expire", user->expire);
-        TRY(request_copy_text(r, "firstname", &user->firstname));
-        TRY(request_copy_text(r, "lastname", &user->lastname));
-        TRY(request_copy_text(r, "email", &user->email));
-        TRY(request_copy_text(r, "keys", &user->keys));
-        TRY(request_copy_text(r, "comment", &user->record.comment));
+        request_copy_text(r, "firstname", &user->firstname);
+        request_copy_text(r, "lastname", &user->lastname);
+        request_copy_text(r, "email", &user->email);
+        request_copy_text(r, "keys", &user->keys);
+        request_copy_text(r, "comment", &user->record.comment);
         return set_groups(c, user->record.id, err);
 }
 
@@ -187,11 +188,9 @@ static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error
 {
         const char *id = request_get(request, "userid"), *password = request_get(request, "password");
         struct storaged_error storage_aliases = STORAGED_ERROR_INIT;
-        int n = check_new_id(id, err);
+        TRY(check_new_id(id, err));
         const User *known;
 
-        if (n < 0)
-                return n;
         known = login_find_user(job_get_core(j), u, id, &storage_aliases);
         if (known || storage_aliases.code < 0)
                 return error_set_param(err, -EEXIST, "userid", MSG(USER_ALREADY_EXISTS, "user '%s' already exists"),

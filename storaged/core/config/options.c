@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "core/config/cluster-file.h"
 #include "core/config/oversize.h"
@@ -14,14 +15,12 @@
 
 int options_read(Core *c, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/datacenter.cfg", c->paths.cluster);
         AUTO(freep) char *text = NULL;
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         size_t len = 0;
-        int r = str_printf(&path, "%s/datacenter.cfg", c->paths.cluster);
+        int r = fs_read_file(path, FILE_MAX, &text, &len);
 
-        if (r >= 0)
-                r = fs_read_file(path, FILE_MAX, &text, &len);
         if (oversize_note("datacenter.cfg", r, FILE_MAX, err) < 0)
                 return r;
         if (r >= 0 || r == -ENOENT)

@@ -44,9 +44,9 @@ bool pve_ceph_exists(const Paths *p)
 {
         AUTO(freep) char *conf = NULL, *keyring = NULL;
 
-        return str_printf(&conf, "%s/ceph.conf", p->cluster) >= 0 &&
-               str_printf(&keyring, "%s/ceph.client.admin.keyring", p->priv) >= 0 && fs_glance_exists(conf) > 0 &&
-               fs_glance_exists(keyring) > 0;
+        conf = xasprintf("%s/ceph.conf", p->cluster);
+        keyring = xasprintf("%s/ceph.client.admin.keyring", p->priv);
+        return fs_glance_exists(conf) > 0 && fs_glance_exists(keyring) > 0;
 }
 
 bool pve_ceph_get_login(const StorageConfig *s, PveCephLogin *ret)
@@ -74,8 +74,8 @@ static bool uses_authentication(const Paths *p)
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
         AUTO(freep) char *path = NULL, *text = NULL;
 
-        if (str_printf(&path, "%s/ceph.conf", p->cluster) < 0 || fs_read_file(path, CONF_MAX, &text, NULL) < 0 ||
-            strlist_split(&lines, text, "\n") < 0)
+        path = xasprintf("%s/ceph.conf", p->cluster);
+        if (fs_read_file(path, CONF_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
                 return false;
         for (size_t i = 0; i < lines.n; i++) {
                 char method[8];

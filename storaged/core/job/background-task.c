@@ -138,9 +138,11 @@ static void log_result(BackgroundTaskState *s, const struct storaged_error *err)
         if (err && (err->code == -ECANCELED || str_eq(err->text, s->logged)))
                 return;
         free(s->logged);
-        s->logged = err ? strdup(err->text) : NULL;
-        if (err && str_printf(&what, s->background_task->failure, state_get_id(s)) >= 0)
+        s->logged = err ? xstrdup(err->text) : NULL;
+        if (err) {
+                what = xasprintf(s->background_task->failure, state_get_id(s));
                 log_warning("%s: %s", what, err->text);
+        }
 }
 
 static void on_ended(void *userdata, const Reply *reply, const struct storaged_error *err)

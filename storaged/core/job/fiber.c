@@ -33,6 +33,8 @@
 #endif
 #if __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
+
+#include "base/alloc.h"
 #else
 #define VALGRIND_STACK_REGISTER(start, end) 0
 #define VALGRIND_STACK_DEREGISTER(id) ((void) (id))
@@ -201,10 +203,8 @@ static int stack_new(Fiber *f)
 
 int fiber_new(Fiber **ret, sd_event *event, void (*run)(void *userdata), void (*ended)(void *userdata), void *userdata)
 {
-        AUTO(fiber_freep) Fiber *f = calloc(1, sizeof(*f));
+        AUTO(fiber_freep) Fiber *f = xcalloc(1, sizeof(*f));
 
-        if (!f)
-                return -ENOMEM;
         f->run = run;
         f->ended = ended;
         f->userdata = userdata;

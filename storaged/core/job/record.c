@@ -75,8 +75,10 @@ int record_path(const Paths *p, const RecordKind *kind, const char *name, char *
         AUTO(freep) char *volid = NULL, *escaped = NULL;
 
         assert(!star == !name);
-        if (!star)
-                return str_printf(ret, "%s/%s", get_place(p, kind), kind->path);
+        if (!star) {
+                *ret = xasprintf("%s/%s", get_place(p, kind), kind->path);
+                return 0;
+        }
         if ((kind->flags & RECORD_BY_VOLUME) && strchr(name, ':')) {
                 TRY(volid_canonical(name, &volid));
                 TRY(record_name(volid, &escaped));
@@ -84,8 +86,8 @@ int record_path(const Paths *p, const RecordKind *kind, const char *name, char *
         }
         if (!is_name(kind, name))
                 return -EINVAL;
-        return str_printf(ret, "%s/%.*s%s%s", get_place(p, kind), (int) (star - kind->path), kind->path, name,
-                          star + 1);
+        *ret = xasprintf("%s/%.*s%s%s", get_place(p, kind), (int) (star - kind->path), kind->path, name, star + 1);
+        return 0;
 }
 
 int record_directory(const Paths *p, const RecordKind *kind, char **ret)

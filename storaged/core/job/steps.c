@@ -65,8 +65,8 @@ int job_steps_run(Job *j, StepRun *run, struct storaged_error *err)
 
                 if (is_skipped(run))
                         continue;
-                r = p->save ? p->save(j, run, err) : 0;
-                if (r < 0 || !run->step->run)
+                r = TRY(p->save ? p->save(j, run, err) : 0);
+                if (!run->step->run)
                         return r;
                 TRY(perform(j, run, run->step->run, p->fault_before, p->fault_after, err));
         }
@@ -113,10 +113,10 @@ int job_steps_undo(Job *j, StepRun *run, struct storaged_error *err)
                 return error_set(err, -EBUSY, MSG(STEP_BEGUN_CANNOT_UNDONE, "step '%s' has begun and can't be undone"),
                                  final->name);
         run->is_undoing = true;
-        for (size_t n = count_begun(run); r >= 0 && n > 0; n--) {
+        for (size_t n = count_begun(run); n > 0; n--) {
                 run->step = &run->procedure->steps[n - 1];
                 if (!is_skipped(run))
-                        r = perform(j, run, run->step->undo, NULL, run->procedure->fault_undo, err);
+                        r = TRY(perform(j, run, run->step->undo, NULL, run->procedure->fault_undo, err));
         }
         return r;
 }

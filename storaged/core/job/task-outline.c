@@ -52,9 +52,9 @@ void task_load_object(Task *t)
 void task_plan(Task *t, const char *const *steps)
 {
         json_object_put(t->steps);
-        t->steps = json_object_new_array();
+        t->steps = json_array();
         for (const char *const *name = steps; *name; name++)
-                (void) json_add_string(json_push_object(t->steps), "name", *name);
+                JSON_SET(json_push_object(t->steps), J_STRING("name", *name));
         task_reach(t, steps[0]);
 }
 
@@ -66,7 +66,7 @@ void task_reach(Task *t, const char *step)
                 json_object *row = json_get_row(t->steps, i);
                 bool is_reached = str_eq(json_get_string(row, "name"), step);
 
-                (void) json_add_string(row, "state", is_reached ? "running" : state);
+                JSON_SET(row, J_STRING("state", is_reached ? "running" : state));
                 if (is_reached)
                         state = "waiting";
         }
@@ -77,7 +77,7 @@ void task_end_step(Task *t, const char *state)
 {
         for (size_t i = 0; i < json_count_rows(t->steps); i++)
                 if (str_eq(json_get_string(json_get_row(t->steps, i), "state"), "running"))
-                        (void) json_add_string(json_get_row(t->steps, i), "state", state);
+                        JSON_SET(json_get_row(t->steps, i), J_STRING("state", state));
 }
 
 void task_set_unstoppable(Task *t)

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "core/job/task-record.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define RESULTS_MAX (64u << 20)
@@ -34,16 +35,16 @@ void task_results_load(TaskStore *s, const Paths *paths)
 
 void task_results_save(const TaskStore *s)
 {
-        AUTO_JSON *results = json_object_new_object();
+        AUTO_JSON *results = json_empty_object();
         const char *text;
-        int r = results ? 0 : -ENOMEM;
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < s->tasks.n; i++)
+        for (size_t i = 0; i < s->tasks.n; i++)
                 if (s->tasks.items[i]->result)
-                        r = json_add(results, s->tasks.items[i]->upid, json_object_get(s->tasks.items[i]->result));
-        if (!s->results || (r >= 0 && json_object_object_length(results) == 0))
+                        json_set_or_null(results, s->tasks.items[i]->upid, json_object_get(s->tasks.items[i]->result));
+        if (!s->results || json_object_object_length(results) == 0)
                 return;
-        text = r < 0 ? NULL : json_text(results);
+        text = json_text(results);
         r = text ? fs_write_atomic(s->results, text, strlen(text), 0600) : -ENOMEM;
         if (r < 0)
                 log_warning("can't save the results of tasks in %s: %s", s->results, strerror(-r));

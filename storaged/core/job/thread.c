@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 
 #include "base/message.h"
+#include "base/try.h"
 
 typedef struct Thread {
         job_thread_fn run;
@@ -101,8 +102,8 @@ int job_run(Job *j, const char *const *argv, unsigned timeout_s, ProcResult *ret
         p.spec.argv = argv;
         p.spec.deadline_ms = timeout_s * UINT64_C(1000);
         (void) snprintf(what, sizeof(what), "running %s", argv[0]);
-        r = job_thread(j, what, run_program, &p, err);
-        if (r >= 0 && own.status != 0)
+        r = TRY(job_thread(j, what, run_program, &p, err));
+        if (own.status != 0)
                 return error_set(err, -EIO, MSG(FAILED_EXIT_STATUS, "%s failed with exit status %d: %s"), argv[0],
                                  own.status, own.last_error);
         return r;

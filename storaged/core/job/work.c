@@ -5,9 +5,11 @@
  */
 #include "core/job/work.h"
 
+#include "base/alloc.h"
 #include "base/shell.h"
 #include "base/try.h"
 #include "core/job/upid.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
@@ -48,7 +50,7 @@ static int add_row(WorkList *list, json_object *row)
                 r = str_eq(list->items[i].kind, w.kind) && str_eq(list->items[i].object, w.object) &&
                     str_eq(list->items[i].node, w.node);
         if (r == 0)
-                r = VEC_PUSH(list, w);
+                VEC_APPEND(list, w);
         if (r != 0)
                 json_struct_deinit(fields, &w);
         return r == -ENOMEM ? r : 0;
@@ -85,7 +87,7 @@ int work_list_parse(WorkList *list, json_object *rows)
 
 json_object *work_list_to_json(const WorkList *list)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         for (size_t i = 0; i < list->n; i++)
                 if (json_struct_write(fields, &list->items[i], json_push_object(rows)) < 0)
@@ -101,9 +103,9 @@ static int add_record(WorkList *list, const Paths *p, const RecordKind *kind, co
                    kind->place == RECORD_IN_CLUSTER ? NULL : (char *) here };
         AUTO(freep) char *text = NULL;
         FsSeen seen = { 0 };
-        int r = fs_look(entry->path, &seen);
+        int r = TRY(fs_look(entry->path, &seen));
 
-        if (r < 0 || record_is_temporary(entry))
+        if (record_is_temporary(entry))
                 return r;
         w.since = (int64_t) (seen.mtime_ns / UINT64_C(1000000000));
         if (kind->flags & RECORD_OPAQUE) {

@@ -17,6 +17,7 @@
 #include "base/vec.h"
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define GRACE_USEC (700 * USEC_PER_MSEC)
@@ -82,11 +83,11 @@ static void query_end(Query *query)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(freep) Query *q = query;
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
         Gather *g = q->gather;
         size_t n = 0;
         const Member *members = membership_get_members(g->core->members, &n);
-        int r = rows ? 0 : -ENOMEM;
+        int r = 0;
         Reply reply = { .data = rows };
 
         for (size_t i = 0; i < g->queries.n; i++)
@@ -175,16 +176,16 @@ void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Gather *g = c->gather;
-        Query *q = g ? calloc(1, sizeof(*q)) : NULL;
+        Query *q;
 
-        if (!q || VEC_PUSH(&g->queries, q) < 0) {
-                free(q);
-                (void) error_set(&err, g ? -ENOMEM : -EOPNOTSUPP, MSG(STATUS_CLUSTER, "status of the cluster: %s"),
-                                 g ? MSG(OUT_OF_MEMORY, "out of memory")
-                                   : MSG(STORAGED_NOT_RUNNING, "storaged is not running"));
+        if (!g) {
+                (void) error_set(&err, -EOPNOTSUPP, MSG(STATUS_CLUSTER, "status of the cluster: %s"),
+                                 MSG(STORAGED_NOT_RUNNING, "storaged is not running"));
                 fn(userdata, NULL, &err);
                 return;
         }
+        q = xcalloc(1, sizeof(*q));
+        VEC_APPEND(&g->queries, q);
         *q = (Query) { .gather = g, .specs = specs, .fn = fn, .userdata = userdata };
         for (const GatherSpec *spec = specs; spec->path; spec++)
                 gather_ask(g, spec);

@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "wire/protocol/frame.h"
 
 #define ANSWER_USEC (3 * USEC_PER_SEC)
@@ -138,9 +139,7 @@ int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, str
                         return 0;
                 if (!is_transient || q->op == GUARD_OP_PING || now_usec() >= end_usec)
                         return error_set(err, r, "%s", why.text);
-                r = job_sleep(j, RETRY_USEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, RETRY_USEC, err));
         }
 }
 

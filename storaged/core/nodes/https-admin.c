@@ -17,7 +17,7 @@
 
 static json_object *names_to_json(gnutls_x509_crt_t cert)
 {
-        AUTO_JSON *names = json_object_new_array();
+        AUTO_JSON *names = json_array();
 
         for (unsigned i = 0; names; i++) {
                 char name[256] = "", ip[INET6_ADDRSTRLEN];
@@ -29,8 +29,8 @@ static json_object *names_to_json(gnutls_x509_crt_t cert)
                         break;
                 if (type == GNUTLS_SAN_IPADDRESS)
                         text = inet_ntop(len == 4 ? AF_INET : AF_INET6, name, ip, sizeof(ip));
-                if (text && json_push(names, json_object_new_string(text)) < 0)
-                        return NULL;
+                if (text)
+                        json_array_append(names, json_string(text));
         }
         return TAKE(names);
 }
@@ -50,7 +50,7 @@ static void add_datum(json_object *row, const char *key, int result, gnutls_datu
 static json_object *file_to_json(const Core *c, const char *dir, const char *name)
 {
         AUTO(https_file_deinit) HttpsFile f = { 0 };
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         gnutls_datum_t text = { 0 };
         gnutls_x509_crt_t cert;
         unsigned bits = 0;
@@ -73,16 +73,14 @@ static json_object *file_to_json(const Core *c, const char *dir, const char *nam
 json_object *https_admin_list(const Core *c)
 {
         static const char *const names[] = { HTTPS_CA, HTTPS_OWN, HTTPS_CUSTOM };
-        AUTO_JSON *rows = json_object_new_array();
-        AUTO(freep) char *dir = NULL;
+        AUTO_JSON *rows = json_array();
+        AUTO(freep) char *dir = xasprintf(HTTPS_CERT_DIR, c->paths.lib);
 
-        if (!rows || str_printf(&dir, HTTPS_CERT_DIR, c->paths.lib) < 0)
-                return NULL;
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
                 json_object *row = file_to_json(c, dir, names[i]);
 
-                if (row && json_push(rows, row) < 0)
-                        return NULL;
+                if (row)
+                        json_array_append(rows, row);
         }
         return TAKE(rows);
 }
@@ -91,9 +89,8 @@ int https_admin_set(Core *c, const char *chain, const char *key, bool may_replac
                     struct storaged_error *err)
 {
         AUTO(https_file_deinit) HttpsFile old = { 0 };
-        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *dir = xasprintf(HTTPS_CERT_DIR, c->paths.lib);
 
-        dir = xasprintf(HTTPS_CERT_DIR, c->paths.lib);
         if (!may_replace && https_file_read(&old, dir, HTTPS_CUSTOM) != -ENOENT)
                 return error_set_param(err, -EEXIST, "force",
                                        MSG(CUSTOM_CERTIFICATE_EXISTS_NODE,

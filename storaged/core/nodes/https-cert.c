@@ -21,6 +21,7 @@
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define CHECK_USEC (24 * 60 * 60 * USEC_PER_SEC)
@@ -194,12 +195,15 @@ int https_cert_add_fingerprint(const Core *c, const char *node, json_object *row
         const Member *m = membership_find(c->members, node);
         AUTO(freep) char *path = NULL, *text = NULL;
 
-        if (m && m->is_local)
-                return json_add_string(row, "ssl_fingerprint", https_cert_get_fingerprint(c->https_cert));
+        if (m && m->is_local) {
+                JSON_SET(row, J_STRING("ssl_fingerprint", https_cert_get_fingerprint(c->https_cert)));
+                return 0;
+        }
         if (record_path(&c->paths, &https_fingerprint_record_kind, node, &path) < 0)
                 return -ENOMEM;
         if (fs_glance_file(path, HTTPS_FINGERPRINT_SIZE, &text, NULL) < 0 ||
             strspn(text, "0123456789ABCDEF:") != strlen(text))
                 return 0;
-        return json_add_text(row, "ssl_fingerprint", text);
+        JSON_SET(row, J_TEXT("ssl_fingerprint", text));
+        return 0;
 }

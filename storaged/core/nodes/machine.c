@@ -11,6 +11,7 @@
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "wire/json.h"
@@ -31,7 +32,7 @@ static char *read_field(const char *path, const char *key)
         if (!value)
                 return NULL;
         value += strspn(value, " \t:");
-        return strndup(value, strcspn(value, "\n"));
+        return xstrndup(value, strcspn(value, "\n"));
 }
 
 static uint64_t read_number(const char *path, const char *key)

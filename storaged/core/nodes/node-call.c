@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/job/task.h"
@@ -88,8 +89,8 @@ int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storage
         TRY(job_node_call(j, call, &upid, err));
         if (!json_object_is_type(upid, json_type_string))
                 return error_set(err, -EPROTO, MSG(NODE_NOT_START_TASK, "node '%s' did not start a task"), call->node);
-        *ret_upid = strdup(json_object_get_string(upid));
-        return *ret_upid ? 0 : error_oom(err);
+        *ret_upid = xstrdup(json_object_get_string(upid));
+        return 0;
 }
 
 void task_status_deinit(TaskStatus *s)
@@ -109,7 +110,7 @@ uint64_t task_status_scale(const TaskStatus *s, uint64_t size)
         return is_measurable(s) ? (uint64_t) ((double) size * ((double) s->done / (double) s->total)) : 0;
 }
 
-static int task_status_from_json(json_object *o, TaskStatus *s)
+static void task_status_from_json(json_object *o, TaskStatus *s)
 {
         const char *exit_status = json_get_string(o, "exitstatus");
         json_object *progress = json_get(o, "progress");
@@ -124,8 +125,7 @@ static int task_status_from_json(json_object *o, TaskStatus *s)
         s->total = json_get_uint(progress, "total", 0);
         (void) snprintf(s->phase, sizeof(s->phase), "%s", json_get_string(progress, "phase") ?: "");
         s->result = json_object_get(json_get(o, "result"));
-        s->exit_status = exit_status ? strdup(exit_status) : NULL;
-        return exit_status && !s->exit_status ? -ENOMEM : 0;
+        s->exit_status = xstrdup(exit_status);
 }
 
 /* Calls a route of a task. `call` has the method and the query. The optional `part` follows the UPID in the path. */
@@ -147,7 +147,8 @@ static int read_status(Job *j, const NodeTask *task, NodeCall *call, TaskStatus 
         AUTO_JSON *answer = NULL;
 
         TRY(call_task(j, task, "status", call, &answer, err));
-        return task_status_from_json(answer, status) < 0 ? error_oom(err) : 0;
+        task_status_from_json(answer, status);
+        return 0;
 }
 
 int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err)

@@ -97,20 +97,18 @@ int releases_check(const Core *c, struct storaged_error *err)
  * Remembers whether a node runs a release of storaged that is too old. `answer` is the node's answer to GET /clock, or
  * NULL if it gave none.
  */
-static int note_answer(const char *node, json_object *answer, struct storaged_error *err)
+static void note_answer(const char *node, json_object *answer)
 {
         const char *version = json_get_string(answer, "version");
 
         if (!release_is_too_old(version)) {
                 if (old_versions)
                         json_object_object_del(old_versions, node);
-                return 0;
+                return;
         }
         if (!old_versions)
                 old_versions = json_empty_object();
-        if (json_add_string(old_versions, node, version) < 0)
-                return error_oom(err);
-        return 0;
+        JSON_SET(old_versions, J_STRING(node, version));
 }
 
 int job_release_check(Job *j, const char *node, struct storaged_error *err)
@@ -119,7 +117,7 @@ int job_release_check(Job *j, const char *node, struct storaged_error *err)
         AUTO_JSON *answer = NULL;
 
         TRY(job_node_call(j, &call, &answer, err));
-        TRY(note_answer(node, answer, err));
+        note_answer(node, answer);
         return release_check(job_get_core(j), node, err);
 }
 
@@ -140,7 +138,7 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         EverywhereCall call = { .method = "GET", .path = "/clock" };
         const Core *c = job_get_core(j);
 
-        (void) data;
+        (void) data, (void) err;
         MEMBER_EACH (m, c->members)
                 if (needs_asking(c, m))
                         strlist_append(&nodes, m->name);
@@ -150,8 +148,7 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         call.nodes = (const char *const *) nodes.items;
         (void) job_ask(j, &call, &answers, &ignored); /* Ignore errors, because a node need not run storaged. */
         VEC_EACH (answer, &answers)
-                if (note_answer(answer->node, answer->data, err) < 0)
-                        return err->code;
+                note_answer(answer->node, answer->data);
         return BACKGROUND_E_AGAIN;
 }
 

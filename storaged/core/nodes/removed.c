@@ -18,7 +18,7 @@ void removed_deinit(RemovedNodes *list)
         VEC_DEINIT(list);
 }
 
-static int add_line(RemovedNodes *list, const char *line)
+static void add_line(RemovedNodes *list, const char *line)
 {
         char id[12], flag[8] = "";
         RemovedNode node = { 0 };
@@ -26,10 +26,10 @@ static int add_line(RemovedNodes *list, const char *line)
 
         if (sscanf(line, "%11s %*s %255s %7s", id, node.name, flag) < 2 || parse_u64(id, &number) < 0 ||
             number > UINT32_MAX)
-                return 0;
+                return;
         node.id = (uint32_t) number;
         node.is_clean = str_eq(flag, REMOVED_CLEAN);
-        return VEC_PUSH(list, node);
+        VEC_APPEND(list, node);
 }
 
 typedef int (*read_fn)(const char *path, size_t max, char **ret, size_t *ret_len);
@@ -41,8 +41,10 @@ static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, const
 
         TRY(record_path(p, kind, name, &path));
         r = read_file(path, RECORD_SIZE_MAX, &text, NULL);
-        for (char *rest = text; r >= 0 && rest;)
-                r = add_line(list, strsep(&rest, "\n"));
+        for (char *rest = text; r >= 0 && rest;) {
+                add_line(list, strsep(&rest, "\n"));
+                r = 0;
+        }
         return r == -ENOENT ? 0 : r;
 }
 

@@ -19,9 +19,10 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
         if ((!m->is_online && !m->is_local) || release_check(c, m->name, NULL) < 0)
                 return 0;
         for (size_t i = 0; i < json_count_rows(answer->data); i++)
-                if (json_push(rows, json_object_get(json_get_row(answer->data, i))) < 0)
-                        return -ENOMEM;
-        return answer->err.code ? json_push(rows, problem_to_json(&silence, c->node)) : 0;
+                json_array_append(rows, json_object_get(json_get_row(answer->data, i)));
+        if (answer->err.code)
+                json_array_append(rows, problem_to_json(&silence, c->node));
+        return 0;
 }
 
 static const GatherSpec specs[] = { { "/problems", json_type_array, add_node }, { 0 } };

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "core/problem/doctor.h"
+#include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
 #include "wire/first-seen.h"
@@ -20,7 +21,7 @@ bool doctor_is_problem(json_object *row)
 void doctor_annotate(Doctor *d)
 {
         static const char *const keys[] = { "node", "code", "object", NULL };
-        AUTO_JSON *problems = json_object_new_array();
+        AUTO_JSON *problems = json_array();
 
         for (size_t i = 0; i < json_count_rows(d->rows); i++) {
                 json_object *row = json_get_row(d->rows, i);
@@ -30,7 +31,7 @@ void doctor_annotate(Doctor *d)
                 message_code_annotate(row, "summary");
                 message_code_annotate(row, "action");
                 if (doctor_is_problem(row))
-                        (void) json_push(problems, json_object_get(row));
+                        json_array_append(problems, json_object_get(row));
         }
         if (d->report)
                 first_seen_update(&d->core->first_seen, d->report, problems, keys, time(NULL));

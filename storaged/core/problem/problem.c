@@ -107,9 +107,9 @@ static void set_add(Problems *list, json_object **set, const char *alarm, const 
         if (list->use != PROBLEMS_ALARMED)
                 return;
         if (!*set)
-                *set = json_object_new_object();
+                *set = json_empty_object();
         (void) snprintf(key, sizeof(key), "%s%s%s", alarm, object ? ":" : "", object ?: "");
-        list->has_failed |= json_add_int(*set, key, 1) < 0;
+        JSON_SET(*set, J_INT(key, 1));
 }
 
 void problem_undecided(Problems *list, const char *alarm, const char *object)

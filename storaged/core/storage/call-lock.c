@@ -61,12 +61,10 @@ static int ask_for_group(CallLock *l, Core *c, const char *storage, struct stora
 static int ask_for_storage(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
-        AUTO(freep) char *name = NULL;
-        int r = str_printf(&name, "storage-%s", storage);
+        AUTO(freep) char *name = xasprintf("storage-%s", storage);
+        int r = cluster_lock_acquire(c->locks, name, !s || !s->is_shared, "import", now_usec() + WAIT_USEC, on_lock, l,
+                                     &l->lock);
 
-        if (r >= 0)
-                r = cluster_lock_acquire(c->locks, name, !s || !s->is_shared, "import", now_usec() + WAIT_USEC, on_lock,
-                                         l, &l->lock);
         return r < 0 ? error_set(err, r, "storage '%s': " MSG(CANNOT_WAIT_LOCK, "can't wait for its lock: %s"), storage,
                                  strerror(-r))
                      : 0;
@@ -108,8 +106,7 @@ void call_lock_deinit(CallLock *l)
 int job_lock_storage(Job *j, const char *storage, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = xasprintf("storage-%s", storage);
 
-        name = xasprintf("storage-%s", storage);
         return job_lock(j, name, !s || !s->is_shared, wait_usec, ret, err);
 }

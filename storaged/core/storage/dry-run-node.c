@@ -68,8 +68,8 @@ static int attempt_run(Job *j, const Attempt *a, json_object **ret, struct stora
                 return r;
         if (r < 0)
                 *ret = failure_to_json(json_get_string(a->args, "storage"), err);
-        r = json_add_uint(*ret, "ms", (now_usec() - begin) / USEC_PER_MSEC);
-        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
+        JSON_SET(*ret, J_UINT("ms", (now_usec() - begin) / USEC_PER_MSEC));
+        return 0;
 }
 
 static void attempt_deinit(Attempt *a)
@@ -94,9 +94,9 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
         stream_make_token(own_name);
         a->type = s->type;
         a->args = storage_start_args(c, s);
-        if (json_add(a->args, "secret_texts", TAKE(secrets)) < 0 || json_add_string(a->args, "mark", call->mark) < 0 ||
-            json_add_string(a->args, "name", str_eq(call->mark, "none") ? own_name : call->name) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        json_set_or_null(a->args, "secret_texts", TAKE(secrets));
+        JSON_SET(a->args, J_STRING("mark", call->mark),
+                 J_STRING("name", str_eq(call->mark, "none") ? own_name : call->name));
         return 0;
 }
 

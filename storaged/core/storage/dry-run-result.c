@@ -19,8 +19,8 @@ void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err
 {
         if (json_get(json_get(verdict, "errors"), err->param))
                 return;
-        (void) json_add_string(json_get(verdict, "errors"), err->param, err->text);
-        (void) json_add_new(json_get(verdict, "errors_msg"), err->param, message_code_find(err->text));
+        JSON_SET(json_get(verdict, "errors"), J_STRING(err->param, err->text));
+        JSON_SET(json_get(verdict, "errors_msg"), J_VALUE(err->param, message_code_find(err->text)));
 }
 
 bool dry_run_result_has_errors(json_object *verdict)
@@ -36,7 +36,8 @@ json_object *dry_run_result_get_node(json_object *verdict, const char *node)
                 if (str_eq(json_get_string(row, "node"), node))
                         return row;
         row = json_push_object(rows);
-        return json_add_string(row, "node", node) < 0 || json_add_bool01(row, "ok", true) < 0 ? NULL : row;
+        JSON_SET(row, J_STRING("node", node), J_BOOL01("ok", true));
+        return row;
 }
 
 void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix)
@@ -57,5 +58,5 @@ void dry_run_result_finish(json_object *verdict)
                 n_ok += json_get_bool(json_get_row(rows, i), "ok", false);
                 n_offline += json_get_bool(json_get_row(rows, i), "offline", false);
         }
-        (void) json_add_bool01(verdict, "ok", !dry_run_result_has_errors(verdict) && n_ok > 0 && n_ok + n_offline == n);
+        JSON_SET(verdict, J_BOOL01("ok", !dry_run_result_has_errors(verdict) && n_ok > 0 && n_ok + n_offline == n));
 }

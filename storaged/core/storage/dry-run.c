@@ -132,7 +132,7 @@ static void warn_of_alias(const DryRun *t, const StorageConfig *same_pool, json_
         if (!alias && !same_pool)
                 return;
         (void) snprintf(text, sizeof(text), ALIAS_TEXT, (alias ?: same_pool)->id, name ?: t->storage->type_name);
-        (void) json_add_string(row, "warning", text);
+        JSON_SET(row, J_STRING("warning", text));
 }
 
 static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)
@@ -149,7 +149,7 @@ static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *cha
                 else if (secret_to_text(type->name, pair->key, pair->value, &text, &why) < 0)
                         dry_run_result_refuse_field(t->verdict, &why);
                 else
-                        TRY(json_add_string(t->secrets, pair->key, text));
+                        JSON_SET(t->secrets, J_STRING(pair->key, text));
         }
         return 0;
 }
@@ -175,9 +175,9 @@ static int dry_run_init(DryRun *t, const Core *c, const DefinitionChange *change
 
         stream_make_token(t->probe);
         t->is_forced = change->is_forced;
-        t->secrets = json_object_new_object();
+        t->secrets = json_empty_object();
         t->verdict = dry_run_result_new();
-        if (!t->secrets || !t->verdict || take_secrets(t, type, change, pairs) < 0)
+        if (take_secrets(t, type, change, pairs) < 0)
                 return -ENOMEM;
         if (!id)
                 id = NO_ID;
@@ -217,8 +217,7 @@ static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
                 return 0;
         if (!t->sharing.locking[0]) /* The storage will become shared, so drop the warning that it is not shared. */
                 t->sharing.warning[0] = '\0';
-        if (json_add_string(t->verdict, "locking", t->sharing.locking[0] ? t->sharing.locking : "none") < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(t->verdict, J_STRING("locking", t->sharing.locking[0] ? t->sharing.locking : "none"));
         if (!storage_config_get(t->storage, "shared"))
                 return 0;
         return take_error(t, sharing_refuse(&t->sharing, t->storage->id, err), err);
@@ -294,9 +293,9 @@ static void compare(const DryRun *t, const NodeAnswer *reference, const NodeAnsw
 
         if (is_same && !has_probe_file && !*id)
                 return;
-        (void) json_add_string(dry_run_result_get_node(t->verdict, reference->node), "identity", "same");
-        (void) json_add_string(row, "identity", is_same ? "same" : "differs");
-        (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
+        JSON_SET(dry_run_result_get_node(t->verdict, reference->node), J_STRING("identity", "same"));
+        JSON_SET(row, J_STRING("identity", is_same ? "same" : "differs"));
+        JSON_SET(t->verdict, J_BOOL01("shared", is_same && json_get_bool(t->verdict, "shared", true)));
         if (is_same || !(t->storage->is_shared || json_get(t->verdict, "locking")))
                 return;
         (void) snprintf(text, sizeof(text), PUBLIC_MSG(STORAGE_DIFFERS, "it reaches other data than node '%s'", node),
@@ -309,10 +308,8 @@ static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_
 {
         AUTO(answers_deinit) Answers written = { 0 }, seen = { 0 }, removed = { 0 };
         char *const reference[] = { nodes->items[0], NULL };
-        int r = ask(j, t, reference, "write", &written, err);
+        int r = TRY(ask(j, t, reference, "write", &written, err));
 
-        if (r < 0)
-                return r;
         if (has_worked(t, written.items))
                 r = ask(j, t, nodes->items + 1, "look", &seen, err);
         for (size_t i = 0; i < seen.n; i++)
@@ -331,26 +328,23 @@ static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_
 /*
  * Lists the storage's online nodes. `disable` is ignored, because the caller wants to know whether the storage works.
  */
-static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
+static void choose_nodes(const Core *c, const DryRun *t, StrList *ret)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-        int r = 0;
-
-        for (const Member *m = members; r >= 0 && m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 json_object *row;
                 char text[400];
 
                 if (t->storage->nodes.n > 0 && !strlist_has(&t->storage->nodes, m->name))
                         continue;
                 row = dry_run_result_get_node(t->verdict, m->name);
-                r = m->is_online ? strlist_adds(ret, m->name) : json_add_bool01(row, "offline", true);
-                if (m->is_online)
+                if (m->is_online) {
+                        strlist_append(ret, m->name);
                         continue;
+                }
+                JSON_SET(row, J_BOOL01("offline", true));
                 (void) snprintf(text, sizeof(text), PUBLIC_MSG(NODE_OFFLINE, "node '%s' is offline", node), m->name);
                 dry_run_result_refuse_node(row, text, NULL);
         }
-        return r;
 }
 
 /* Finds a storage that reaches the new storage's pool in another way. `id` is what a node has found there, or NULL. */
@@ -376,8 +370,7 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         int r;
 
-        if (choose_nodes(job_get_core(j), t, &nodes) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        choose_nodes(job_get_core(j), t, &nodes);
         r = nodes.n > 0 ? ask(j, t, nodes.items, "none", &answers, err) : 0;
         const StorageConfig *same_pool =
                 answers.n > 0 ? find_same_pool(j, t, json_get_string(answers.items[0].data, "id")) : NULL;
@@ -393,7 +386,7 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
                         JSON_SET(row, J_STRING("identity", "unproved"));
                 }
                 if (has_sharing_warning && !str_skip(json_get_string(row, "warning") ?: "", TRIAL_QEMU_DENIED))
-                        (void) json_add_string(row, "warning", t->sharing.warning);
+                        JSON_SET(row, J_STRING("warning", t->sharing.warning));
                 warn_of_alias(t, same_pool, row);
                 message_code_annotate(row, "warning");
         }

@@ -145,9 +145,10 @@ static void on_config(Core *c, const BackgroundEvent *e)
                 const char *id = names.items[i];
 
                 if (!storage_get_volume_group(config_find(c->config, id)))
-                        job_begin(c,
-                                  &(JobSpec) { "forget", id, .run = forget_run, .data = strdup(id), .free_data = free },
-                                  on_forgotten, NULL);
+                        job_begin(
+                                c,
+                                &(JobSpec) { "forget", id, .run = forget_run, .data = xstrdup(id), .free_data = free },
+                                on_forgotten, NULL);
         }
 }
 

@@ -178,7 +178,7 @@ int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *us
         *l = (Limit) { .core = c,
                        .task = task,
                        .operation = spec->operation,
-                       .user = strdup(spec->user ? spec->user : "root@pam"),
+                       .user = xstrdup(spec->user ? spec->user : "root@pam"),
                        .requested = spec->requested,
                        .ready = ready,
                        .ready_userdata = userdata };

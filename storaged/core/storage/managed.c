@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -51,7 +52,7 @@ int managed_list(const Paths *p, StrList *ret, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (storage_id_is_valid(names.items[i], strlen(names.items[i])))
-                        r = strlist_adds(ret, names.items[i]);
+                        strlist_append(ret, names.items[i]);
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ_STORAGES_MANAGED, "can't read which storages are managed: %s"),
                                  fs_strerror(r))
                      : 0;

@@ -9,17 +9,17 @@
 #include <errno.h>
 
 #include "base/alloc.h"
-#include "base/try.h"
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-static int copy_member(json_object *to, const char *key, json_object *from, const char *from_key)
+static void copy_member(json_object *to, const char *key, json_object *from, const char *from_key)
 {
         json_object *value = json_get(from, from_key);
 
-        return value ? json_add(to, key, json_object_get(value)) : 0;
+        if (value)
+                JSON_SET(to, J_VALUE(key, json_object_get(value)));
 }
 
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
@@ -31,7 +31,7 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
                 { "maxmem", "memory", "total" }, { "disk", "rootfs", "used" },    { "maxdisk", "rootfs", "total" },
                 { "uptime", NULL, "uptime" },
         };
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         AUTO(freep) char *id = NULL;
 
         (void) c;
@@ -41,21 +41,20 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
         for (size_t i = 0; !answer->err.code && i < sizeof(figures) / sizeof(figures[0]); i++) {
                 json_object *from = figures[i].group ? json_get(answer->data, figures[i].group) : answer->data;
 
-                if (copy_member(row, figures[i].key, from, figures[i].from) < 0)
-                        return -ENOMEM;
+                copy_member(row, figures[i].key, from, figures[i].from);
         }
-        return json_push(rows, TAKE(row));
+        json_array_append(rows, TAKE(row));
+        return 0;
 }
 
-static int add_storage(json_object *rows, const StorageConfig *s, const char *node, json_object *status,
-                       const char *why_not)
+static void add_storage(json_object *rows, const StorageConfig *s, const char *node, json_object *status,
+                        const char *why_not)
 {
         const char *content = storage_config_get(s, "content");
         bool is_active = json_get_int(status, "active", 0);
-        AUTO_JSON *row = json_object_new_object();
-        AUTO(freep) char *id = NULL;
+        AUTO_JSON *row = json_empty_object();
+        AUTO(freep) char *id = xasprintf("storage/%s/%s", node, s->id);
 
-        id = xasprintf("storage/%s/%s", node, s->id);
         JSON_SET(row, J_STRING("id", id), J_STRING("type", "storage"), J_STRING("node", node),
                  J_STRING("storage", s->id), J_STRING("plugintype", s->type_name),
                  J_STRING("content", content ? content : ""), J_BOOL01("shared", s->is_shared),
@@ -63,25 +62,25 @@ static int add_storage(json_object *rows, const StorageConfig *s, const char *no
                  J_UINT("disk", json_get_uint(status, "used", 0)), J_UINT("maxdisk", json_get_uint(status, "total", 0)),
                  J_STRING("state", status ? json_get_string(status, "state") : "unknown"),
                  J_TEXT("reason", status ? json_get_string(status, "reason") : why_not));
-        return json_push(rows, TAKE(row));
+        json_array_append(rows, TAKE(row));
 }
 
 static int add_storages(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
         size_t n = answer->data && !answer->err.code ? json_object_array_length(answer->data) : 0;
-        AUTO_JSON *by_id = json_object_new_object();
+        AUTO_JSON *by_id = json_empty_object();
 
         for (size_t i = 0; i < n; i++) {
                 json_object *status = json_object_array_get_idx(answer->data, i);
 
                 if (json_get_string(status, "storage"))
-                        TRY(json_add(by_id, json_get_string(status, "storage"), json_object_get(status)));
+                        JSON_SET(by_id, J_VALUE(json_get_string(status, "storage"), json_object_get(status)));
         }
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
                 if (storage_config_is_enabled_on(s, m->name))
-                        TRY(add_storage(rows, s, m->name, json_get(by_id, s->id), answer->err.text));
+                        add_storage(rows, s, m->name, json_get(by_id, s->id), answer->err.text);
         }
         return 0;
 }
@@ -116,7 +115,7 @@ static int add_latest(json_object *rows, const Core *c, const Member *m, const G
                 json_object *task = json_object_array_get_idx(answer->data, i);
 
                 if (!answer->err.code || json_get(task, "endtime"))
-                        TRY(json_push(rows, json_object_get(task)));
+                        json_array_append(rows, json_object_get(task));
         }
         return 0;
 }
@@ -130,7 +129,7 @@ static int add_running(json_object *rows, const Core *c, const Member *m, const 
                 json_object *task = json_object_array_get_idx(answer->data, i);
 
                 if (!json_find_row(rows, "upid", json_get_string(task, "upid")))
-                        TRY(json_push(rows, json_object_get(task)));
+                        json_array_append(rows, json_object_get(task));
         }
         return 0;
 }

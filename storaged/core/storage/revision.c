@@ -26,13 +26,14 @@ static int add_revision(json_object *o, const StorageConfig *s)
         if (!text)
                 return -ENOMEM;
         digest_sha1_hex(text, strlen(text), digest);
-        return json_add_string(o, "revision", digest);
+        JSON_SET(o, J_STRING("revision", digest));
+        return 0;
 }
 
 void job_note_revision(Job *j, const char *storage, const StorageConfig *s, const char *user)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO_JSON *note = json_object_new_object();
+        AUTO_JSON *note = json_empty_object();
         int r;
 
         if (!s) {
@@ -51,13 +52,14 @@ int job_describe_revision(Job *j, const char *storage, json_object **ret, struct
 {
         const Config *config = job_get_core(j)->config;
         const StorageConfig *s = config_find(config, storage);
-        AUTO_JSON *o = json_object_new_object(), *note = NULL;
+        AUTO_JSON *o = json_empty_object(), *note = NULL;
 
         if (!s)
                 return error_set_param(err, -ENOENT, "storage",
                                        PUBLIC_MSG(STORAGE_NOT_FOUND, "storage '%s' does not exist", storage), storage);
-        if (add_revision(o, s) < 0 || json_add_new(o, "config", storage_config_to_api(s, config->digest)) < 0)
+        if (add_revision(o, s) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(o, J_VALUE("config", json_checked(storage_config_to_api(s, config->digest))));
         /* Ignore a failed read: the author of the last change then merely stays unknown. */
         (void) job_record_read(j, &change_record_kind, storage, &note, err);
         if (str_eq(json_get_string(note, "revision"), json_get_string(o, "revision")))
@@ -69,7 +71,7 @@ int job_describe_revision(Job *j, const char *storage, json_object **ret, struct
 int job_check_revision(Job *j, const char *storage, const char *revision, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
-        AUTO_JSON *now = json_object_new_object();
+        AUTO_JSON *now = json_empty_object();
         AUTO_JSON *theirs = NULL;
 
         if (s && add_revision(now, s) >= 0 && str_eq(json_get_string(now, "revision"), revision))

@@ -44,8 +44,12 @@ int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const 
                         .action = action,
                         .is_question = json_get_bool(declared, "read", false) };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        int r = node ? strlist_adds(&nodes, node) : sharing_list_nodes(job_get_core(j), s, &nodes);
+        int r = 0;
 
+        if (node)
+                strlist_append(&nodes, node);
+        else
+                r = sharing_list_nodes(job_get_core(j), s, &nodes);
         if (r < 0)
                 return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         if (nodes.n == 0)

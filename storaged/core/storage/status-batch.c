@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define BATCH_MAX 64
@@ -78,15 +79,14 @@ static void on_reply(void *userdata, const char *body, size_t len, const struct 
 
 static int send_batch(StatusBatch *s, struct storaged_error *err)
 {
-        AUTO_JSON *starts = json_object_new_array();
+        AUTO_JSON *starts = json_array();
         WorkerCall call = {
                 .op = "survey", .args = starts, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = on_reply, .userdata = s
         };
         int n = 0;
 
         for (StatusBatchEntry *e = TAILQ_FIRST(&s->entries); e && n < BATCH_MAX; e = TAILQ_NEXT(e, link)) {
-                if (json_push(starts, json_object_get(e->start)) < 0)
-                        return -ENOMEM;
+                json_array_append(starts, json_object_get(e->start));
                 e->index = n++;
         }
         return worker_call(s->pool_client.worker, &call, err);

@@ -25,7 +25,7 @@
 #include "core/storage/group.h"
 #include "core/storage/identity.h"
 #include "core/storage/storage.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define REMOVED_MAX 100
@@ -118,8 +118,10 @@ int storage_aliases_list(Core *c, const char *storage, StrList *ret)
         json_object *rows = is_recorded ? get_part(c, "storages") : NULL, *same = rows ? get_part(c, "same") : NULL;
         const char *source = s ? storage_get_source(s) : json_get_string(json_get(rows, storage), "source");
 
-        if (!source || !*source)
-                return strlist_adds(ret, storage);
+        if (!source || !*source) {
+                strlist_append(ret, storage);
+                return 0;
+        }
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *other = c->config->storages[i];
                 const char *other_source = storage_get_source(other);
@@ -290,7 +292,7 @@ static int use_probe_file(Job *j, const Candidate *one, const char *how, const c
 {
         AUTO_JSON *answer = NULL;
 
-        TRY(ask(j, one, "identify", TEXTS("mark", how, "name", name), &answer));
+        TRY(ask(j, one, "identify", JSON_OBJECT(J_STRING("mark", how), J_STRING("name", name)), &answer));
         return str_eq(json_get_string(answer, "mark"), how);
 }
 
@@ -298,7 +300,7 @@ static bool has_volumes(Job *j, const Candidate *one)
 {
         AUTO_JSON *rows = NULL;
 
-        return ask(j, one, "list", json_object_new_object(), &rows) >= 0 && json_count_rows(rows) > 0;
+        return ask(j, one, "list", json_empty_object(), &rows) >= 0 && json_count_rows(rows) > 0;
 }
 
 static bool both_have_volumes(Job *j, const Candidate *a, const Candidate *b)
@@ -310,11 +312,10 @@ static bool both_have_volumes(Job *j, const Candidate *a, const Candidate *b)
  * Tests which other storages use the same directory as `one`. With `is_with_all` it tests all of them, and otherwise
  * only those that are already recorded as using that directory.
  */
-static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with_all)
+static void compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with_all)
 {
         const char *source = storage_get_source(one->storage);
         char probe[IDENTITY_MARK_SIZE] = "";
-        int r = 0;
 
         VEC_EACH (other, &k->all) {
                 const PairName pair = name_pair(source, storage_get_source(other->storage));
@@ -322,7 +323,7 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 int found;
 
                 const bool is_due = is_with_all || was_same;
-                if (r < 0 || !is_due || is_pool(other->storage))
+                if (!is_due || is_pool(other->storage))
                         continue;
                 if (str_eq(source, storage_get_source(other->storage)) || json_get(k->pairs, pair.text) ||
                     !storage_has_same_dir(one->storage, other->storage, "images"))
@@ -330,21 +331,20 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 if (!probe[0]) {
                         identity_make_mark(probe);
                         if (use_probe_file(j, one, "write", probe) <= 0)
-                                return 0;
+                                return;
                 }
                 found = use_probe_file(j, other, "look", probe);
                 if (found > 0 && !was_same)
                         log_info("storages '%s' and '%s' are one directory, so they share their leases",
                                  one->storage->id, other->storage->id);
                 if (found > 0)
-                        r = json_add_bool01(k->pairs, pair.text, true);
+                        JSON_SET(k->pairs, J_BOOL01(pair.text, true));
                 else if (found == 0 && was_same && both_have_volumes(j, one, other))
-                        r = json_add_bool01(k->pairs, pair.text, found);
+                        JSON_SET(k->pairs, J_BOOL01(pair.text, found));
         }
         if (probe[0])
                 /* Ignore a failure, because the plugin removes leftover probe files later. */
                 (void) use_probe_file(j, one, "remove", probe);
-        return r;
 }
 
 /*
@@ -352,14 +352,13 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
  * So the new storages write a probe file of the same name, one after the other. Only a storage that sees the file
  * without having written it is then compared with each other storage.
  */
-static int compare_all(Job *j, Comparison *k)
+static void compare_all(Job *j, Comparison *k)
 {
         char probe[IDENTITY_MARK_SIZE];
         bool has_any_probe_file = false;
-        int r = 0;
 
         identity_make_mark(probe);
-        for (size_t i = 0; r >= 0 && i < 2 * k->all.n; i++) {
+        for (size_t i = 0; i < 2 * k->all.n; i++) {
                 Candidate *one = &k->all.items[i % k->all.n];
                 int found;
 
@@ -373,22 +372,21 @@ static int compare_all(Job *j, Comparison *k)
                 }
                 one->has_answered = found >= 0;
                 one->has_volumes = !one->is_new || k->all.n == 1 || (found >= 0 && has_volumes(j, one));
-                r = compare_one(j, k, one, found > 0);
+                compare_one(j, k, one, found > 0);
         }
         VEC_EACH (one, &k->all)
                 if (one->has_probe_file)
                         (void) use_probe_file(j, one, "remove", probe);
-        return r;
 }
 
 /* --- asking whether two storages use the same Ceph pool */
 
-static int compare_pools(Job *j, Comparison *k)
+static void compare_pools(Job *j, Comparison *k)
 {
         VEC_EACH (one, &k->all) {
                 AUTO_JSON *answer = NULL;
 
-                if (!is_pool(one->storage) || ask(j, one, "identify", json_object_new_object(), &answer) < 0)
+                if (!is_pool(one->storage) || ask(j, one, "identify", json_empty_object(), &answer) < 0)
                         continue;
                 (void) snprintf(one->cluster_id, sizeof(one->cluster_id), "%.*s",
                                 (int) storage_get_traits(one->storage)->cluster_id_length,
@@ -399,10 +397,9 @@ static int compare_pools(Job *j, Comparison *k)
                                 name_pair(storage_get_source(one->storage), storage_get_source(other->storage));
 
                         if (other->has_answered && storage_aliases_are_namesakes(one->storage, other->storage))
-                                TRY(json_add_bool01(k->pairs, pair.text, str_eq(one->cluster_id, other->cluster_id)));
+                                JSON_SET(k->pairs, J_BOOL01(pair.text, str_eq(one->cluster_id, other->cluster_id)));
                 }
         }
-        return 0;
 }
 
 /* --- updating the record of aliases after storage.cfg has changed */
@@ -432,7 +429,7 @@ static void note_removals(const Config *config, json_object *rows)
 static int note_unseen(const Comparison *k, const Candidate *one, json_object *row)
 {
         const bool is_first = !json_get(row, "compared");
-        json_object *unseen = json_ensure(row, "unseen", json_object_new_object);
+        json_object *unseen = json_ensure(row, "unseen", json_empty_object);
 
         if (!unseen)
                 return -ENOMEM;
@@ -445,7 +442,7 @@ static int note_unseen(const Comparison *k, const Candidate *one, json_object *r
                 if (one->is_new && one->has_answered && other->has_answered)
                         json_object_object_del(unseen, other->storage->id);
                 else if (is_first && need_comparison_with_each_other(one->storage, other->storage))
-                        TRY(json_add_bool01(unseen, other->storage->id, true));
+                        JSON_SET(unseen, J_BOOL01(other->storage->id, true));
         }
         if (json_object_object_length(unseen) == 0)
                 json_object_object_del(row, "unseen");
@@ -461,19 +458,19 @@ static int apply(const Comparison *k, json_object *record)
                 const StorageConfig *s = k->config->storages[i];
 
                 if (belongs_on_record(s) && !find_row(rows, s))
-                        TRY(json_add(rows, s->id, TEXTS("source", storage_get_source(s))));
+                        JSON_SET(rows, J_VALUE(s->id, JSON_OBJECT(J_STRING("source", storage_get_source(s)))));
         }
         VEC_EACH (one, &k->all) {
                 json_object *row = json_get(rows, one->storage->id);
 
                 TRY(note_unseen(k, one, row));
-                TRY(json_add_bool01(row, "compared", one->has_answered && one->has_volumes));
+                JSON_SET(row, J_BOOL01("compared", one->has_answered && one->has_volumes));
         }
         json_object_object_foreach (k->pairs, pair, is_same) {
                 if (!json_object_get_boolean(is_same))
                         json_object_object_del(same, pair);
                 else
-                        TRY(json_add_bool01(same, pair, true));
+                        JSON_SET(same, J_BOOL01(pair, true));
         }
         return 0;
 }
@@ -503,7 +500,7 @@ static bool has_news(Core *c, const Comparison *k)
 
 static int update(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(comparison_deinit) Comparison k = { .pairs = json_object_new_object() };
+        AUTO(comparison_deinit) Comparison k = { .pairs = json_empty_object() };
         Core *c = job_get_core(j);
         const char *text = c->config->text ?: "";
         int r;
@@ -517,10 +514,13 @@ static int update(Job *j, void *data, struct storaged_error *err)
                 json_object *rows = get_part(c, "storages");
                 const Candidate one = { s, .is_new = !was_compared(rows, s) || json_get(find_row(rows, s), "unseen") };
 
-                r = can_compare(c, s) ? VEC_PUSH(&k.all, one) : 0;
+                if (can_compare(c, s))
+                        VEC_APPEND(&k.all, one);
         }
-        if (r < 0 || compare_all(j, &k) < 0 || compare_pools(j, &k) < 0)
+        if (r < 0)
                 return error_oom(err);
+        compare_all(j, &k);
+        compare_pools(j, &k);
         return has_news(c, &k) ? job_edit_file(j, &storage_aliases_file, edit, &k, err) : 0;
 }
 

@@ -13,10 +13,10 @@
 
 int vg_list_storages(const Config *config, const char *vg, StrList *ret, struct storaged_error *err)
 {
+        (void) err;
         for (size_t i = 0; i < config->n_storages; i++)
-                if (str_eq(storage_config_get(config->storages[i], VOLUME_GROUP_PROPERTY), vg) &&
-                    strlist_adds(ret, config->storages[i]->id) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                if (str_eq(storage_config_get(config->storages[i], VOLUME_GROUP_PROPERTY), vg))
+                        strlist_append(ret, config->storages[i]->id);
         return 0;
 }
 
@@ -68,10 +68,11 @@ int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList
 
 int vg_list_other_members(const Core *c, const StrList *except, StrList *ret, struct storaged_error *err)
 {
-        if (!strlist_has(except, c->node) && strlist_adds(ret, c->node) < 0)
-                return error_oom(err);
+        (void) err;
+        if (!strlist_has(except, c->node))
+                strlist_append(ret, c->node);
         MEMBER_EACH (m, c->members)
-                if (!m->is_local && !strlist_has(except, m->name) && strlist_adds(ret, m->name) < 0)
-                        return error_oom(err);
+                if (!m->is_local && !strlist_has(except, m->name))
+                        strlist_append(ret, m->name);
         return 0;
 }

@@ -327,9 +327,9 @@ static bool may_read_unannounced(const VolumeJob *v, int r)
 static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int64_t ctime = 0;
-        int r = v->source_ctime != 0 ? get_ctime(j, v, &ctime, err) : 0;
+        int r = TRY(v->source_ctime != 0 ? get_ctime(j, v, &ctime, err) : 0);
 
-        return r >= 0 && ctime != v->source_ctime ? op_lock_report_void(v->hold, err) : r;
+        return ctime != v->source_ctime ? op_lock_report_void(v->hold, err) : r;
 }
 
 /*

@@ -38,7 +38,8 @@ static int locate(const char *path, enum alias_naming naming, const char *volume
         AUTO(freep) char *name = NULL;
 
         TRY(record_name(naming == ALIAS_BY_ID ? volume : strchr(volume, ':') + 1, &name));
-        return str_printf(ret, "%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
+        *ret = xasprintf("%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
+        return 0;
 }
 
 /*
@@ -121,8 +122,10 @@ static int list_names(const char *dir, StrList *ret)
                 path = xasprintf("%s/%s", dir, ret->items[i]);
                 strlist_append(&listed.paths, path);
         }
-        if (r >= 0 && is_enough)
-                r = strlist_adds(&listed.dirs, dir);
+        if (r >= 0 && is_enough) {
+                strlist_append(&listed.dirs, dir);
+                r = 0;
+        }
         (void) pthread_mutex_unlock(&listed.mutex);
         return r;
 }
@@ -179,7 +182,7 @@ static int add_version(AliasFiles *f, const char *path, enum alias_naming naming
         if (r >= 0 && (f->n == ALIAS_VERSIONS_MAX || !volid_is_same(json_get_string(o, "volume"), canonical)))
                 r = -EBADMSG;
         if (r == -EBADMSG)
-                f->damaged = strdup(path);
+                f->damaged = xstrdup(path);
         if (r >= 0)
                 f->versions[f->n++] = TAKE(o);
         return r;

@@ -325,7 +325,7 @@ static int list_leases(Core *c, void *data, struct storaged_error *err)
         if (r >= 0)
                 r = fs_list_dir(dir, &names);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = json_add_bool01(l->leases, names.items[i], true);
+                JSON_SET(l->leases, J_BOOL01(names.items[i], true));
         return r < 0 && r != -ENOENT
                        ? error_set(err, r, "storage '%s': " MSG(CANNOT_LIST_LEASES, "can't list its leases: %s"),
                                    l->storage, fs_strerror(r))
@@ -352,7 +352,7 @@ static int add_holders(const Core *c, const Listing *l, json_object *row, struct
         r = lease_load_listed(path, json_get_string(row, "volid"), &lease, err);
         if (r < 0 || !lease_is_held(&lease))
                 return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
-        holders = json_ensure(row, "holders", json_object_new_array);
+        holders = json_ensure(row, "holders", json_array);
         if (!holders || lease_add_holders(holders, &lease) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
@@ -377,14 +377,14 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
 int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
                       struct storaged_error *err)
 {
-        AUTO_JSON *names = json_object_new_object();
+        AUTO_JSON *names = json_empty_object();
         Listing l = { .is_local = !s->is_shared, .rows = rows, .leases = names };
 
         (void) snprintf(l.storage, sizeof(l.storage), "%s", s->id);
         TRY(job_in_io_thread(j, list_leases, &l, err));
         JSON_EACH (row, rows)
-                if (has_lease(&l, row) && json_add_bool01(leased, json_get_string(row, "volid") ?: "", true) < 0)
-                        return error_oom(err);
+                if (has_lease(&l, row))
+                        JSON_SET(leased, J_BOOL01(json_get_string(row, "volid") ?: "", true));
         while (with_holders && l.n_done < json_count_rows(rows))
                 TRY(job_in_io_thread(j, read_leases, &l, err));
         return 0;

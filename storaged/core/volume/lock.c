@@ -71,19 +71,19 @@ bool volume_lock_is_breakable(void *core, const char *name)
                volume_locks_are_agreed(c);
 }
 
-static int add_names(LockPlan *p, const StrList *storages, const char *volname)
+static void add_names(LockPlan *p, const StrList *storages, const char *volname)
 {
         for (size_t i = 0; i < storages->n; i++) {
                 AUTO(freep) char *name = NULL;
-                int r = volname ? str_printf(&name, VOLUME_LOCK_PREFIX "%s:%s", storages->items[i], volname)
-                                : str_printf(&name, STORAGE_LOCK_PREFIX "%s", storages->items[i]);
 
-                if (r >= 0 && volname)
+                if (volname)
+                        name = xasprintf(VOLUME_LOCK_PREFIX "%s:%s", storages->items[i], volname);
+                else
+                        name = xasprintf(STORAGE_LOCK_PREFIX "%s", storages->items[i]);
+                if (volname)
                         cluster_lock_fit_name(name);
-                if (r < 0 || strlist_adds(&p->names, name) < 0)
-                        return -ENOMEM;
+                strlist_append(&p->names, name);
         }
-        return 0;
 }
 
 /* Tells whether the volume's own lock covers the scope, so that the storage need not be locked. */
@@ -123,11 +123,11 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
         if (storages.n == 0)
                 strlist_append(&storages, storage);
         if (has_own_lock)
-                TRY(add_names(ret, &storages, volname_canonical(volname)));
+                add_names(ret, &storages, volname_canonical(volname));
         is_enough = is_enough && has_own_lock;
         if (is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage)))
                 return 0;
-        TRY(add_names(ret, &storages, NULL));
+        add_names(ret, &storages, NULL);
         return group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
 
@@ -151,9 +151,9 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
         AUTO(cluster_lock_releasep) ClusterLock *first = NULL;
         AUTO(plan_deinit) LockPlan p = { 0 };
         const char *colon = strchrnul(volid, ':');
-        AUTO(freep) char *storage = strndup(volid, (size_t) (colon - volid));
+        AUTO(freep) char *storage = xstrndup(volid, (size_t) (colon - volid));
 
-        if (!storage || plan(job_get_core(j), storage, *colon ? colon + 1 : "", scope, &p) < 0)
+        if (plan(job_get_core(j), storage, *colon ? colon + 1 : "", scope, &p) < 0)
                 return error_oom(err);
         if (check_releases(job_get_core(j), storage, scope, err) < 0)
                 return -EOPNOTSUPP;

@@ -15,7 +15,7 @@
 #include "core/record-kinds.h"
 #include "core/storage/storage-aliases.h"
 #include "core/volume/voided-task.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 static const char *const kind_names[OP_LOCK_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
 
@@ -76,7 +76,7 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Search *s = data;
-        int r = record_list_names(&c->paths, &op_lock_record_kind, &names, err);
+        int r = TRY(record_list_names(&c->paths, &op_lock_record_kind, &names, err));
 
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 AUTO_JSON *o = NULL;
@@ -86,8 +86,7 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
                 if (!o || str_eq(json_get_string(o, "node"), c->node) ||
                     !search_matches(s, json_get_string(o, "volume")))
                         continue;
-                if (VEC_PUSH(&s->records, ((RecordEntry) { .name = TAKE(names.items[i]), .data = TAKE(o) })) < 0)
-                        r = error_oom(err);
+                VEC_APPEND(&s->records, ((RecordEntry) { .name = TAKE(names.items[i]), .data = TAKE(o) }));
         }
         return r;
 }
@@ -211,13 +210,14 @@ OpLock *op_lock_free(OpLock *h)
 
 int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct storaged_error *err)
 {
-        AUTO_JSON *o = TEXTS("volume", h->volid, "node", h->core->node, "kind", kind_names[h->kind], "operation",
-                             h->operation, "upid", h->upid);
+        AUTO_JSON *o = JSON_OBJECT(J_STRING("volume", h->volid), J_STRING("node", h->core->node),
+                                   J_STRING("kind", kind_names[h->kind]), J_STRING("operation", h->operation),
+                                   J_STRING("upid", h->upid));
         AUTO(search_deinit) Search s = { 0 };
         int r;
 
         h->is_void = false;
-        if (!o || search_init(&s, h->core, h->volid) < 0)
+        if (search_init(&s, h->core, h->volid) < 0)
                 return error_oom(err);
         if (!s.is_shared)
                 return 0;

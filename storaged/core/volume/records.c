@@ -10,6 +10,7 @@
 
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/invariant.h"
 #include "base/try.h"
@@ -58,7 +59,7 @@ static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct s
 
         TRY(volid_split(volid, storage, &volname, err));
         if (storage_aliases_list(c, storage, &storage_aliases) < 0 ||
-            !(v = calloc(1, sizeof(*v) + (storage_aliases.n + 1) * sizeof(VolumeId))))
+            !(v = xcalloc(1, sizeof(*v) + (storage_aliases.n + 1) * sizeof(VolumeId))))
                 return error_oom(err);
         own = config_find(c->config, storage);
         v->is_local = own && !own->is_shared;
@@ -417,10 +418,10 @@ static int store(Core *c, void *data, struct storaged_error *err)
         if (s->part == RECORDS_TICKET)
                 return store_ticket(c, s, err);
         EACH_ID (id, v) {
-                if (r >= 0 && (id == v->ids || !v->is_shared_disk))
-                        r = shared_disk_set(&c->paths, id->volid, v->is_shared_disk, &s->fence, err);
+                if (id == v->ids || !v->is_shared_disk)
+                        TRY(shared_disk_set(&c->paths, id->volid, v->is_shared_disk, &s->fence, err));
         }
-        return r;
+        return 0;
 }
 
 static int remove_move_states(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)

@@ -17,7 +17,7 @@
 #include "core/record-kinds.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
 
@@ -103,8 +103,8 @@ static int is_partial(const Attempt *a)
 {
         VEC_EACH (volid, &a->removal.group) {
                 AUTO_JSON *rows = NULL;
-                int r = job_volume_by_id(a->job, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, *volid,
-                                         json_object_new_object(), &rows, a->err);
+                int r = job_volume_by_id(a->job, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, *volid, json_empty_object(),
+                                         &rows, a->err);
 
                 if (r == -EOPNOTSUPP || (r >= 0 && !json_find_row(rows, "name", a->removal.snapshot)))
                         return 1;
@@ -204,7 +204,8 @@ void job_removal_finish(Job *j, const char *volid)
                 return;
         r = read_volume(&a);
         if (r >= 0 && a.snapshot)
-                r = is_small(&a) ? call(&a, VOLUME_DELETE_SNAPSHOT, TEXTS("snapshot", a.removal.snapshot), NULL)
+                r = is_small(&a) ? call(&a, VOLUME_DELETE_SNAPSHOT,
+                                        JSON_OBJECT(J_STRING("snapshot", a.removal.snapshot)), NULL)
                                  : -EAGAIN;
         if (r >= 0 && forget(&a, volid) >= 0)
                 return;
@@ -276,8 +277,7 @@ static int repeat_live(Attempt *a)
 static int start_task(Attempt *a)
 {
         Removal *m = &a->removal;
-        AUTO_JSON *args = json_with(TEXTS("snapshot", m->snapshot), "bwlimit", json_object_new_int64(m->bwlimit)),
-                  *upid = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("snapshot", m->snapshot), J_INT("bwlimit", m->bwlimit)), *upid = NULL;
         JobCall *wait = job_call_new(a->job, a->err, "starting the removal of a snapshot of '%s'", m->volume);
 
         if (!wait)
@@ -310,8 +310,8 @@ static int repeat_stopped(Attempt *a)
                 job_removal_note(a->job, m);
         else if (r < 0)
                 return r;
-        r = m->is_borrowed ? call(a, VOLUME_DEACTIVATE, NULL, NULL) : 0;
-        return r < 0 || !m->is_live ? r : BACKGROUND_E_AGAIN;
+        r = TRY(m->is_borrowed ? call(a, VOLUME_DEACTIVATE, NULL, NULL) : 0);
+        return !m->is_live ? r : BACKGROUND_E_AGAIN;
 }
 
 /* Returns whether the snapshot is inside a file that a guest of this node may have open. */

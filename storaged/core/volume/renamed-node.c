@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "core/record-kinds.h"
 #include "core/volume/lease.h"
+#include "wire/json-literal.h"
 
 static int take_lease(const Core *c, const RecordEntry *lease)
 {
@@ -19,8 +20,7 @@ static int take_lease(const Core *c, const RecordEntry *lease)
                 return 0;
         log_info("volume '%s' stays active on this node, which was called '%s'", json_get_string(lease->data, "volume"),
                  holder);
-        if (json_add_string(lease->data, "node", c->node) < 0)
-                return -ENOMEM;
+        JSON_SET(lease->data, J_STRING("node", c->node));
         return record_store_file(&local_lease_record_kind, lease->path, lease->data, FENCE_NONE);
 }
 

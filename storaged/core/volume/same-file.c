@@ -15,7 +15,7 @@
 #include "core/storage/storage-aliases.h"
 #include "core/volume/state.h"
 #include "wire/guest.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 /* Returns the storage's type if its plugin gives numbers to disks that are not files. Otherwise returns NULL. */
 static const char *get_numbering_type(const VolumeJob *v)
@@ -40,7 +40,7 @@ static int read_inode(Job *j, VolumeJob *v, const char *volname, json_object **r
 {
         if (get_numbering_type(v))
                 return ask_for_number(j, v, volname, ret, err);
-        return activation_call(j, v, v->op, "inode", TEXTS("volume", volname), ret, err);
+        return activation_call(j, v, v->op, "inode", JSON_OBJECT(J_STRING("volume", volname)), ret, err);
 }
 
 typedef struct Listing {

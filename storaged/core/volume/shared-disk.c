@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -27,7 +28,7 @@ int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *er
 
 int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fence *fence, struct storaged_error *err)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         int r;
 
         assert(strchr(volid, ':'));
@@ -49,7 +50,7 @@ int shared_disk_list(const Paths *p, StrList *ret, struct storaged_error *err)
         int r = record_list(p, &shared_disk_record_kind, &disks, NULL);
 
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
-                r = strlist_adds(ret, json_get_string(disks.items[i].data, "volume") ?: disks.items[i].path);
+                strlist_append(ret, json_get_string(disks.items[i].data, "volume") ?: disks.items[i].path);
         strlist_sort(ret);
         return r < 0 ? error_set(err, r, MSG(CANNOT_LIST_SHARED_DISKS, "can't list the shared disks: %s"),
                                  fs_strerror(r))

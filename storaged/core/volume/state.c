@@ -2,6 +2,7 @@
 #include "core/volume/state.h"
 
 #include "host/guest-process.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 enum volume_place volume_get_place(const VolumeRecords *v, const char *node)
@@ -118,12 +119,11 @@ uint32_t volume_get_activator(const VolumeRecords *v)
 
 uint32_t volume_find_activator(const VolumeRecords *v, const char *here)
 {
-        AUTO_JSON *process = json_object_new_object();
+        AUTO_JSON *process = json_empty_object();
         const Lease *l = &v->lease;
 
         if (l->pid == 0 || !str_eq(l->node, here))
                 return 0;
-        if (json_add_uint(process, "pid", l->pid) < 0 || json_add_string(process, "started", l->started) < 0)
-                return l->pid;
+        JSON_SET(process, J_UINT("pid", l->pid), J_STRING("started", l->started));
         return guest_process_has_ended(process, 0) ? 0 : l->pid;
 }

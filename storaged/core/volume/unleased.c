@@ -79,7 +79,7 @@ static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_obje
                     json_get_bool(fenced_get_row(fenced, *node, v->storage), "fenced", false))
                         continue;
                 if (r >= 0 && !(running_is_late(v->core, *node) && is_ruled_out(j, v, *node, -ETIMEDOUT)))
-                        r = strlist_adds(&nodes, *node);
+                        strlist_append(&nodes, *node);
         }
         if (r < 0)
                 return error_oom(err);
@@ -127,7 +127,6 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         char vg[128];
-        int r;
 
         if (!frees_snapshots(v) || !unleased_can_be_active(v->core, s))
                 return 0;
@@ -135,14 +134,14 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
                 if (asked->items[i].err.code == 0)
                         strlist_append(&nodes, asked->items[i].node);
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
-        for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
+        TRY(job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err));
+        for (const NodeAnswer *one = answers.items; one < answers.items + answers.n; one++)
                 if (find_snapshot(one, v, true))
                         return error_set(
                                 err, -EBUSY,
                                 MSG(VOLUME_OPEN_NODE, "volume %s:%s is open on node %s by %s; stop that first"),
                                 v->storage, find_snapshot(one, v, true), one->node, "a reader");
-        return r;
+        return 0;
 }
 
 /*
@@ -323,17 +322,15 @@ static int give_leases(Core *c, void *data, struct storaged_error *err)
 {
         Adoption *a = data;
         json_object *row;
-        int r = 0;
 
         for (size_t node = 0; node < a->first.n; node++)
-                for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(a->first.items[node].data, "active"), i));
-                     i++) {
+                for (size_t i = 0; (row = json_get_row(json_get(a->first.items[node].data, "active"), i)); i++) {
                         const char *lv = json_get_string(row, "lv") ?: "";
 
                         if (is_used(a, node, lv) && volname_is_standard_device(lv))
-                                r = give_lease(c, a, node, lv, err);
+                                TRY(give_lease(c, a, node, lv, err));
                 }
-        return r;
+        return 0;
 }
 
 static bool is_recorded(const VgRecord *record, const char *lun)
@@ -378,13 +375,12 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const StorageConfig *s = a->defining->storage;
         bool is_any_active = false;
-        int r;
+        int r = sharing_list_nodes(job_get_core(j), s, &nodes);
 
-        r = sharing_list_nodes(job_get_core(j), s, &nodes);
         if (r < 0)
                 return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
-        r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->first, err);
-        for (const NodeAnswer *one = a->first.items; r >= 0 && one < a->first.items + a->first.n; one++) {
+        TRY(job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->first, err));
+        for (const NodeAnswer *one = a->first.items; one < a->first.items + a->first.n; one++) {
                 is_any_active |= json_count_rows(json_get(one->data, "active")) > 0;
                 warn_of_other_lun(job_get_core(j), a->defining, one);
                 if (!one->data)
@@ -393,8 +389,8 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
                                  "the volumes that node '%s' uses get no leases: %.600s"),
                              one->node, one->err.text);
         }
-        if (r < 0 || !is_any_active)
-                return r;
+        if (!is_any_active)
+                return 0;
         TRY(job_lock_storage(j, s->id, LOCK_WAIT_BRIEF_USEC, &a->lock, err));
         TRY(job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->second, err));
         TRY(cluster_lock_prove(a->lock, &a->fence, err));

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/nodes/stream.h"
 #include "core/volume/volume.h"
@@ -155,11 +156,9 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
 
 static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
 {
-        AUTO(freep) UploadPipe *p = calloc(1, sizeof(*p));
+        AUTO(freep) UploadPipe *p = xcalloc(1, sizeof(*p));
         AUTO(closep) int fd = -EBADF;
 
-        if (!p)
-                return -ENOMEM;
         TRY(stream_pair(ret_worker, &fd));
         TRY(sd_event_add_io(event, &p->io, fd, EPOLLOUT, on_writable, p));
         (void) TAKE_FD(fd);
@@ -181,10 +180,8 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
 
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_CREATE_STREAM, "can't create a stream: %s"), strerror(-r));
-        if (json_add_string(args, "content", spec->content) < 0 ||
-            json_add_string(args, "filename", spec->filename) < 0 ||
-            json_add_uint(args, "expected", spec->expected) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(args, J_STRING("content", spec->content), J_STRING("filename", spec->filename),
+                 J_UINT("expected", spec->expected));
         p->is_resumable = spec->partial != NULL;
         p->on_space = spec->on_space;
         p->userdata = spec->userdata;

@@ -9,9 +9,13 @@
 #include "wire/json.h"
 #include "wire/volname.h"
 
-static int add_or_null(json_object *o, const char *key, const char *value)
+static void add_or_null(json_object *o, const char *key, const char *value)
 {
-        return value && *value ? json_add_string(o, key, value) : json_add(o, key, NULL);
+        if (value && *value) {
+                JSON_SET(o, J_STRING(key, value));
+                return;
+        }
+        json_set_or_null(o, key, NULL);
 }
 
 /* Returns the volume's format as Proxmox VE reports it: every file that is not a disk image is 'raw'. */
@@ -24,26 +28,25 @@ static const char *info_format(const struct storaged_volname *v)
         return (v->content & files) && !is_pbs ? "raw" : v->format;
 }
 
-static int info_to_json(const char *volid, const char *storage, const struct storaged_volname *v, json_object **ret)
+static void info_to_json(const char *volid, const char *storage, const struct storaged_volname *v, json_object **ret)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
 
         JSON_SET(o, J_STRING("volid", volid), J_STRING("storage", storage), J_STRING("volname", v->volname),
                  J_STRING("vtype", content_to_string(v->content)));
-        TRY(add_or_null(o, "name", v->name));
+        add_or_null(o, "name", v->name);
         if (v->vmid)
                 JSON_SET(o, J_INT("vmid", v->vmid));
         else
-                TRY(json_add(o, "vmid", NULL));
-        TRY(add_or_null(o, "basename", v->basename));
+                json_set_or_null(o, "vmid", NULL);
+        add_or_null(o, "basename", v->basename);
         if (v->basevmid)
                 JSON_SET(o, J_INT("basevmid", v->basevmid));
         else
-                TRY(json_add(o, "basevmid", NULL));
+                json_set_or_null(o, "basevmid", NULL);
         JSON_SET(o, J_INT("isBase", v->is_base));
-        TRY(add_or_null(o, "format", info_format(v)));
+        add_or_null(o, "format", info_format(v));
         *ret = TAKE(o);
-        return 0;
 }
 
 int volume_info(Core *c, const char *volid, json_object **ret, struct storaged_error *err)
@@ -68,6 +71,6 @@ int volume_info(Core *c, const char *volid, json_object **ret, struct storaged_e
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");
                 return r;
         }
-        r = info_to_json(volid, storage, &name, ret);
-        return r < 0 ? error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
+        info_to_json(volid, storage, &name, ret);
+        return 0;
 }

@@ -14,6 +14,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
+
 /* The job that takes the lock back. The job may outlive its request. */
 struct Relock {
         VolumeJob *request; /* NULL once the request has ended */
@@ -87,10 +89,8 @@ int volume_merge_answer(VolumeJob *v, enum worker_question question, struct stor
         if (v->failure.code < 0)
                 return error_set(err, v->failure.code, "%s", v->failure.text);
         if (!v->merge.relock) {
-                Relock *k = v->merge.relock = calloc(1, sizeof(*k));
+                Relock *k = v->merge.relock = xcalloc(1, sizeof(*k));
 
-                if (!k)
-                        return error_oom(err);
                 k->request = v;
                 k->op = v->op;
                 (void) snprintf(k->volid, sizeof(k->volid), "%s", v->volid);

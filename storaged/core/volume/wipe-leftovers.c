@@ -16,7 +16,7 @@
 #include "core/nodes/proof.h"
 #include "core/storage/storage.h"
 #include "core/volume/lock.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/on-remove.h"
 
@@ -53,13 +53,13 @@ static int act(Job *j, const char *id, const char *action, const char *key, cons
                json_object **ret, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(job_get_core(j), id, err);
-        AUTO_JSON *args = TEXTS("action", action);
-        json_object *params = json_ensure(args, "params", json_object_new_object);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("action", action));
+        json_object *params = json_ensure(args, "params", json_empty_object);
 
         if (!s)
                 return err->code;
-        if (!params || (key && json_add_string(params, key, value) < 0))
-                return error_oom(err);
+        if (key)
+                JSON_SET(params, J_STRING(key, value));
         call.op = "act";
         call.args = args;
         call.fd = -1;
@@ -138,7 +138,7 @@ static int adopt_from_lost_nodes(Job *j, const char *id, json_object *rows, stru
 /* Returns BACKGROUND_E_AGAIN if leftovers may remain. */
 static int finish(Job *j, const char *id, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("action", "leftovers"), *rows = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("action", "leftovers")), *rows = NULL;
         const StorageCall list = { .op = "act", .args = args, .fd = -1, .timeout_usec = WIPE_REAP_TIMEOUT_USEC };
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, id);
@@ -147,7 +147,7 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
                 return 0;
         if (storage_get_status(c, s)->state != STORAGE_ACTIVE)
                 return BACKGROUND_E_AGAIN;
-        if (!json_ensure(args, "params", json_object_new_object))
+        if (!json_ensure(args, "params", json_empty_object))
                 return error_oom(err);
         TRY(job_storage(j, s, &list, &rows, err));
         if (json_find_row(rows, "work", "clean-up"))

@@ -22,6 +22,7 @@
 
 #include <storaged/error.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
@@ -80,7 +81,7 @@ static void note_version(Fetch *f)
         f->validator = *get_header(f, "ETag") ? "ETag" : "Last-Modified";
         version = get_header(f, f->validator);
         if (*version && !str_skip(version, "W/") && !str_has_control(version))
-                (void) str_printf(&f->if_range, IF_RANGE "%s", version);
+                f->if_range = xasprintf(IF_RANGE "%s", version);
 }
 
 /*
@@ -252,7 +253,7 @@ static int print_metadata(Fetch *f, const char *url)
 {
         AUTO(freep) char *name = get_file_name(f, url);
         const char *header = get_header(f, "Content-Type");
-        AUTO(freep) char *type = strndup(header, strcspn(header, "; \t"));
+        AUTO(freep) char *type = xstrndup(header, strcspn(header, "; \t"));
         AUTO(strbuf_deinit) StrBuf out = STRBUF_INIT;
         curl_off_t length = -1;
 

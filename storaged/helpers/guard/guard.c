@@ -29,9 +29,9 @@ void guard_drop_guest(Guard *g, size_t index)
 int guard_write(const Guard *g, const char *name, const char *text)
 {
         AUTO(closep) int fd = openat(g->directory, "state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        int r = fd < 0 ? -errno : fs_write_all(fd, text, strlen(text));
+        int r = TRY(fd < 0 ? -errno : fs_write_all(fd, text, strlen(text)));
 
-        return r >= 0 && renameat(g->directory, "state.new", g->directory, name) < 0 ? -errno : r;
+        return renameat(g->directory, "state.new", g->directory, name) < 0 ? -errno : r;
 }
 
 int guard_save(Guard *g, struct storaged_error *err)

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/str.h"
 #include "base/try.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
@@ -26,13 +25,11 @@ static const char *name_state(const char *status)
 static int read_status(Qmp *q, const char *id, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *jobs = NULL;
-        int r = qmp_call(q, "query-block-jobs", NULL, &jobs, err);
+        TRY(qmp_call(q, "query-block-jobs", NULL, &jobs, err));
         json_object *job = json_find_row(jobs, "device", id);
         const char *status = json_get_string(job, "status");
         bool is_paused = str_eq(status, "paused") || str_eq(status, "standby");
 
-        if (r < 0)
-                return r;
         *ret = JSON_OBJECT(J_STRING("state", name_state(status)), J_STRING("error", json_get_string(job, "error")),
                            J_UINT("done", json_get_uint(job, "offset", 0)),
                            J_UINT("total", json_get_uint(job, "len", 0)),
@@ -45,13 +42,13 @@ static int read_status(Qmp *q, const char *id, json_object **ret, struct storage
 static int act(Qmp *q, const char *op, json_object *args, struct storaged_error *err)
 {
         const char *id = json_get_string(args, "id") ?: "", *command = "job-complete";
-        AUTO_JSON *request = TEXTS(str_eq(op, "speed") ? "device" : "id", id), *status = NULL;
-        int r = request ? 0 : -ENOMEM;
+        AUTO_JSON *request = JSON_OBJECT(J_STRING(str_eq(op, "speed") ? "device" : "id", id)), *status = NULL;
+        int r = 0;
 
         if (str_eq(op, "speed")) {
                 command = "block-job-set-speed";
-                r = json_add_uint(request, "speed", json_get_uint(args, "speed", 0));
-        } else if (r >= 0 && str_eq(op, "abort")) {
+                JSON_SET(request, J_UINT("speed", json_get_uint(args, "speed", 0)));
+        } else if (str_eq(op, "abort")) {
                 r = read_status(q, id, &status, err);
                 if (str_eq(json_get_string(status, "state"), "none"))
                         return r;
@@ -74,20 +71,21 @@ int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, 
         if (r < 0 && !is_refused)
                 return r;
         TRY(read_status(q, json_get_string(args, "id") ?: "", ret, err));
-        return json_add_bool01(*ret, "refused", is_refused);
+        JSON_SET(*ret, J_BOOL01("refused", is_refused));
+        return 0;
 }
 
 int block_job_finish(Qmp *q, const char *op, const char *id, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("id", id);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("id", id));
 
         for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
                 AUTO_JSON *status = NULL;
-                int r = args ? block_job_run(q, op, args, &status, err) : -ENOMEM;
+                TRY(args ? block_job_run(q, op, args, &status, err) : -ENOMEM);
                 const char *state = json_get_string(status, "state");
 
-                if (r < 0 || str_eq(state, "none"))
-                        return r;
+                if (str_eq(state, "none"))
+                        return 0;
                 if (str_eq(state, "concluded"))
                         op = "abort";
                 else if (!json_get_bool(status, "refused", false))

@@ -5,7 +5,6 @@
 #include "base/try.h"
 #include "host/guest-process.h"
 #include "wire/guest.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -58,12 +57,12 @@ static int set_bandwidth(Qmp *q, int64_t bytes, struct storaged_error *err)
 
 static int clear_capabilities(Qmp *q, struct storaged_error *err)
 {
-        AUTO_JSON *all = NULL, *args = json_object_new_object();
+        AUTO_JSON *all = NULL, *args = json_empty_object();
 
         TRY(qmp_call(q, "query-migrate-capabilities", NULL, &all, err));
         JSON_EACH (capability, all)
                 (void) json_object_set_boolean(json_get(capability, "state"), false);
-        TRY(json_add(args, "capabilities", json_object_get(all)));
+        JSON_SET(args, J_VALUE("capabilities", json_object_get(all)));
         return qmp_call(q, "migrate-set-capabilities", args, NULL, err);
 }
 
@@ -74,7 +73,7 @@ static int clear_capabilities(Qmp *q, struct storaged_error *err)
  */
 static int begin_release(Qmp *q, json_object *answer, struct storaged_error *err)
 {
-        AUTO_JSON *jobs = NULL, *args = TEXTS("uri", "exec:/bin/cat >/dev/null");
+        AUTO_JSON *jobs = NULL, *args = JSON_OBJECT(J_STRING("uri", "exec:/bin/cat >/dev/null"));
 
         TRY(qmp_call(q, "query-block-jobs", NULL, &jobs, err));
         if (json_count_rows(jobs) > 0)
@@ -83,7 +82,8 @@ static int begin_release(Qmp *q, json_object *answer, struct storaged_error *err
         TRY(clear_capabilities(q, err));
         TRY(qmp_call(q, "migrate", args, NULL, err));
         TRY(set_bandwidth(q, RELEASE_BANDWIDTH, err));
-        return json_add_string(answer, "status", "releasing");
+        JSON_SET(answer, J_STRING("status", "releasing"));
+        return 0;
 }
 
 /* Returns 1 if the guest's migration is the dummy one of begin_release(), and else 0. */
@@ -100,8 +100,10 @@ static int release(Qmp *q, bool is_migrating, json_object *answer, struct storag
 {
         const bool is_ours = TRY(is_releasing(q, err)) > 0;
 
-        if (is_migrating)
-                return json_add_string(answer, "status", is_ours ? "releasing" : "migrating");
+        if (is_migrating) {
+                JSON_SET(answer, J_STRING("status", is_ours ? "releasing" : "migrating"));
+                return 0;
+        }
         if (str_eq(json_get_string(answer, "status"), "finish-migrate"))
                 return begin_release(q, answer, err);
         if (!is_ours)
@@ -110,7 +112,8 @@ static int release(Qmp *q, bool is_migrating, json_object *answer, struct storag
                                      "it was migrated: if it has run nowhere else, run `qm resume`"));
         TRY(qmp_call(q, "cont", NULL, NULL, err));
         TRY(set_bandwidth(q, DEFAULT_BANDWIDTH, err));
-        return json_add_string(answer, "status", "io-error");
+        JSON_SET(answer, J_STRING("status", "io-error"));
+        return 0;
 }
 
 static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_error *err)
@@ -128,12 +131,16 @@ static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_
         is_stuck = json_get_bool(args, "release", false) && guest_state_is_after_save(state);
         if (!is_stuck && !str_eq(state, from))
                 return 0;
-        if (vmid > 0 && TRY(is_being_saved(q, vmid, err)) > 0)
-                return json_add_string(*ret, "status", "saving");
+        if (vmid > 0 && TRY(is_being_saved(q, vmid, err)) > 0) {
+                JSON_SET(*ret, J_STRING("status", "saving"));
+                return 0;
+        }
         if (is_stuck && !guest_process_has_task(vmid, "qmigrate"))
                 return release(q, is_migrating, *ret, err);
-        if (is_stuck || is_migrating)
-                return json_add_string(*ret, "status", "migrating");
+        if (is_stuck || is_migrating) {
+                JSON_SET(*ret, J_STRING("status", "migrating"));
+                return 0;
+        }
         return qmp_call(q, "cont", NULL, NULL, err);
 }
 

@@ -26,7 +26,7 @@ static bool is_same_file(const char *file, const char *other)
 /* Returns 1 if `file`, which `target` describes, is the volume or one of its snapshots. Otherwise returns 0. */
 static int is_part_of(json_object *places, const char *file, const DiskRef *target, const char *volid)
 {
-        AUTO_JSON *indirect = json_object_new_object();
+        AUTO_JSON *indirect = json_empty_object();
         AUTO(freep) char *path = NULL;
 
         if (disk_ref_has_id(target, volid) || disk_ref_is_on_snapshot_of(target, volid))
@@ -60,7 +60,7 @@ int export_target_describe(json_object *args, json_object **ret)
 {
         const char *file = json_get_string(args, "file") ?: "", *volid = json_get_string(args, "volume") ?: "";
         json_object *places = json_get(args, "places");
-        AUTO_JSON *described = json_object_new_object();
+        AUTO_JSON *described = json_empty_object();
         AUTO(disk_ref_deinit) DiskRef target = { 0 };
         int is_source;
 

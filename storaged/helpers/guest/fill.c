@@ -16,7 +16,6 @@
 #include "helpers/guest/qmp.h"
 #include "helpers/guest/stack.h"
 #include "host/guest-process.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
@@ -39,17 +38,18 @@ static int add_device(void *userdata, const OpenFile *f)
         if (json_get(u->devices, device) && !open_file_is_written(f))
                 return 0;
         u->has_any = true;
-        return json_add_uint(u->devices, device, u->index);
+        JSON_SET(u->devices, J_UINT(device, u->index));
+        return 0;
 }
 
 /* Adds the absolute path of a guest's socket to its row. `path` may be NULL. */
-static int add_socket(json_object *row, const char *key, const char *path)
+static void add_socket(json_object *row, const char *key, const char *path)
 {
         AUTO(freep) char *whole = NULL;
 
         if (path && path[0] != '/')
                 whole = xasprintf("/proc/%d/cwd/%s", (int) json_get_int(row, "pid", 0), path);
-        return json_add_string(row, key, whole ?: path);
+        JSON_SET(row, J_STRING(key, whole ?: path));
 }
 
 static int add_user(json_object *process, json_object *guests, json_object *devices)
@@ -57,15 +57,15 @@ static int add_user(json_object *process, json_object *guests, json_object *devi
         static const char *const members[] = { "name", "uuid", "pid", "started", NULL };
         json_object *monitors = json_get(process, "monitors"), *row;
         Users u = { devices, json_count_rows(guests) };
-        int r;
+        int r = TRY(procfs_each_file_of((pid_t) json_get_int(process, "pid", 0), add_device, &u));
 
-        r = procfs_each_file_of((pid_t) json_get_int(process, "pid", 0), add_device, &u);
-        if (r < 0 || !u.has_any)
+        if (!u.has_any)
                 return r;
         row = json_push_object(guests);
         TRY(json_copy_members(row, process, members));
-        TRY(add_socket(row, "events", json_get_string(process, "events")));
-        return add_socket(row, "qmp", json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
+        add_socket(row, "events", json_get_string(process, "events"));
+        add_socket(row, "qmp", json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
+        return 0;
 }
 
 typedef struct Writers {
@@ -89,7 +89,7 @@ static int add_writer(void *userdata, const OpenFile *f)
 static int find_writers(json_object *asked, json_object *users)
 {
         AUTO_JSON *unused = json_empty_object();
-        Writers w = { unused, json_ensure(users, "writers", json_object_new_object) };
+        Writers w = { unused, json_ensure(users, "writers", json_empty_object) };
 
         if (!asked)
                 return 0;
@@ -103,10 +103,10 @@ static int find_writers(json_object *asked, json_object *users)
 
 int fill_find_users(const char *root, json_object *asked, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *processes = json_object_new_array(), *found = json_object_new_object();
-        json_object *guests = json_ensure(found, "guests", json_object_new_array);
-        json_object *devices = json_ensure(found, "devices", json_object_new_object);
-        int r = processes && guests && devices ? guest_process_list_qemu(root, processes) : -ENOMEM;
+        AUTO_JSON *processes = json_array(), *found = json_empty_object();
+        json_object *guests = json_ensure(found, "guests", json_array);
+        json_object *devices = json_ensure(found, "devices", json_empty_object);
+        int r = guest_process_list_qemu(root, processes);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(processes); i++)
                 r = add_user(json_get_row(processes, i), guests, devices);
@@ -138,7 +138,8 @@ bool fill_never_pauses(json_object *block)
  */
 static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const char *path)
 {
-        AUTO_JSON *args = TEXTS("path", json_get_string(block, "qdev"), "property", "werror"), *answer = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", json_get_string(block, "qdev")), J_STRING("property", "werror")),
+                  *answer = NULL;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *policy =
                 qmp_call(q, "qom-get", args, &answer, &ignored) < 0 ? "auto" : json_object_get_string(answer);
@@ -174,7 +175,7 @@ static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, j
                      struct storaged_error *err)
 {
         json_object *medium = json_get(block, "inserted"), *row;
-        AUTO_JSON *file = NULL, *args = json_object_new_object();
+        AUTO_JSON *file = NULL, *args = json_empty_object();
         const char *name = json_get_string(node, "node-name"), *path;
         char device[GUEST_DEVICE_SIZE];
         uint64_t threshold;
@@ -188,7 +189,7 @@ static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, j
         if (!str_skip(path, "/dev/") || !guest_process_name_device(path, device) || !json_get(disks, device))
                 return 0;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
-        row = json_checked(json_ensure(rows, device, json_object_new_object));
+        row = json_checked(json_ensure(rows, device, json_empty_object));
         JSON_SET(row, J_UINT("end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)),
                  J_BOOL01("cached", !json_get_bool(json_get(medium, "cache"), "direct", false)),
                  J_IF(json_get_bool(json_get(disks, device), "policy", false),
@@ -198,13 +199,14 @@ static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, j
         if (threshold == 0)
                 return 0;
         TRY(qmp_call(q, "block-set-write-threshold", args, NULL, err));
-        return json_add_string(row, "alert", name);
+        JSON_SET(row, J_STRING("alert", name));
+        return 0;
 }
 
 static int query_guest(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object(), *status = NULL, *blocks = NULL, *stats = NULL;
-        json_object *rows = json_ensure(answer, "disks", json_object_new_object);
+        AUTO_JSON *answer = json_empty_object(), *status = NULL, *blocks = NULL, *stats = NULL;
+        json_object *rows = json_ensure(answer, "disks", json_empty_object);
         const char *socket = json_get_string(guest, "qmp");
         AUTO(qmp_freep) Qmp *q = NULL;
         const pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
@@ -292,11 +294,10 @@ static int read_events(Listener *listener, json_object *events)
 
 int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
-        json_object *events = json_ensure(answer, "events", json_object_new_array);
-        json_object *heard = json_ensure(answer, "heard", json_object_new_object);
+        AUTO_JSON *answer = json_empty_object();
+        json_object *events = json_ensure(answer, "events", json_array);
+        json_object *heard = json_ensure(answer, "heard", json_empty_object);
         AUTO(freep) struct pollfd *fds = NULL;
-        int r = 0;
 
         (void) err;
         if (sockets)
@@ -305,14 +306,14 @@ int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *
         for (size_t i = 0; i < listeners.n; i++)
                 fds[i] = (struct pollfd) { .fd = qmp_get_fd(listeners.items[i].qmp), .events = POLLIN };
         (void) poll(fds, listeners.n, FILL_LISTEN_MS);
-        for (size_t i = 0; r >= 0 && i < listeners.n; i++) {
+        for (size_t i = 0; i < listeners.n; i++) {
                 Listener *listener = &listeners.items[i];
 
-                r = fds[i].revents ? read_events(listener, events) : 0;
-                if (r >= 0 && listener->qmp && listener->is_answered)
-                        r = json_add_bool01(heard, listener->path, true);
+                if (fds[i].revents)
+                        TRY(read_events(listener, events));
+                if (listener->qmp && listener->is_answered)
+                        JSON_SET(heard, J_BOOL01(listener->path, true));
         }
-        if (r >= 0)
-                *ret = TAKE(answer);
-        return r;
+        *ret = TAKE(answer);
+        return 0;
 }

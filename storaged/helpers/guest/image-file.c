@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/procfs.h"
@@ -183,22 +184,23 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
         JSON_SET(*ret, J_IF(writer > 0, J_UINT("writer", (uint64_t) writer)));
         JSON_EACH (name, json_get(args, "names"))
                 if (is_same(&file.st, json_object_get_string(name)))
-                        TRY(json_add_bool01(json_ensure(*ret, "same", json_object_new_object),
-                                            json_object_get_string(name), true));
+                        JSON_SET(json_ensure(*ret, "same", json_empty_object),
+                                 J_BOOL01(json_object_get_string(name), true));
         JSON_SET(*ret, J_UINT("ctime", get_version(&file.st)), J_UINT("file-size", (uint64_t) file.st.st_size),
                  J_BOOL01("device", S_ISBLK(file.st.st_mode)),
                  J_BOOL01("truncated", is_truncated_vdi(&window, (uint64_t) file.st.st_size)),
                  J_BOOL01("archive", is_archive(&window)), J_STRING("resembles", find_magic(&window)),
                  J_BOOL01("network", is_on_network(fd)), J_BOOL01("mounted", is_held_by_kernel(&file)));
-        return json_add_bool01(*ret, "refers",
-                               image_probe(read_window, &window, &info) < 0 || image_refers_to_files(&info));
+        JSON_SET(*ret,
+                 J_BOOL01("refers", image_probe(read_window, &window, &info) < 0 || image_refers_to_files(&info)));
+        return 0;
 }
 
 int image_file_remove(const char *path, json_object *bases, struct storaged_error *err)
 {
         AUTO(lookup_deinit) Lookup file = { .real = realpath(path, NULL) };
         AUTO(freep)
-        char *dir = file.real ? strndup(file.real, (size_t) (strrchr(file.real, '/') + 1 - file.real)) : NULL;
+        char *dir = file.real ? xstrndup(file.real, (size_t) (strrchr(file.real, '/') + 1 - file.real)) : NULL;
         AUTO_JSON *overlays = NULL;
         bool is_needed;
 

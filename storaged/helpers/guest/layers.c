@@ -44,7 +44,8 @@ static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
 
 static int add_name(void *userdata, const char *name)
 {
-        return strlist_adds(userdata, name);
+        strlist_append(userdata, name);
+        return 0;
 }
 
 static int open_as_owner_of(const struct stat *st, const char *path, int flags)
@@ -133,7 +134,7 @@ static int read_header(const char *path, const char *format, ImageInfo *ret, Str
         r = image_vmdk_read(read_at, &fd, ret);
         /* Fall back to probing, because a hand-written VMDK descriptor may lack the usual first line. */
         if (r == -EBADMSG)
-                r = image_probe(read_at, &fd, ret);
+                r = TRY(image_probe(read_at, &fd, ret));
         return r >= 0 && ret->has_extents ? image_vmdk_extents(read_at, &fd, add_name, data_files) : r;
 }
 
@@ -157,9 +158,9 @@ static int add_layer(json_object *places, const char *role, const char *name, js
         if (name && !json_is_utf8(name, strlen(name)))
                 return 0; /* a name that is not UTF-8 can't be a volume's name */
         layer = json_push_object(layers);
-        if (!name || json_add_string(layer, "role", role) < 0 ||
-            json_add_bool01(layer, "readonly", str_eq(role, "backing")) < 0)
+        if (!name)
                 return -ENOMEM;
+        JSON_SET(layer, J_STRING("role", role), J_BOOL01("readonly", str_eq(role, "backing")));
         return place_describe(places, name, layer);
 }
 
@@ -180,17 +181,17 @@ static int follow_link(json_object *places, const char *volid, json_object *laye
 static int add_chain(json_object *places, json_object *disk, json_object *layers)
 {
         const char *volid = json_get_string(disk, "volume"), *given = json_get_string(disk, "path");
-        AUTO(freep) char *path = given ? strdup(given) : NULL;
+        AUTO(freep) char *path = xstrdup(given);
         ImageInfo info = { 0 };
         int r = path || !volid ? 0 : place_name(places, volid, &path);
 
         if (r < 0 || !path)
                 return r == -ENOMEM ? r : 0;
         if (volid && json_get_bool(disk, "link", false))
-                r = follow_link(places, volid, layers);
+                TRY(follow_link(places, volid, layers));
         if (!json_get_bool(disk, "header", true))
-                return r;
-        for (unsigned i = 0; r >= 0 && i < DEPTH_MAX; i++) {
+                return 0;
+        for (unsigned i = 0; i < DEPTH_MAX; i++) {
                 AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
                 AUTO(freep) char *image = TAKE(path);
 
@@ -204,7 +205,7 @@ static int add_chain(json_object *places, json_object *disk, json_object *layers
                 if (r < 0 || !info.backing[0])
                         break;
                 path = resolve(image, info.backing);
-                r = add_layer(places, "backing", path, layers);
+                TRY(add_layer(places, "backing", path, layers));
         }
         return r;
 }
@@ -225,16 +226,15 @@ static bool is_storage_silent(json_object *places, json_object *disks)
 
 int layers_find(json_object *places, json_object *disks, json_object **ret)
 {
-        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+        int r = (*ret = json_array()) ? 0 : -ENOMEM;
 
         if (is_storage_silent(places, disks))
                 return -ETIMEDOUT;
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
-                json_object *layers = json_object_new_array();
+                json_object *layers = json_array();
 
-                r = layers ? json_push(*ret, layers) : -ENOMEM;
-                if (r >= 0)
-                        r = add_chain(places, json_get_row(disks, i), layers);
+                json_array_append(*ret, layers);
+                TRY(add_chain(places, json_get_row(disks, i), layers));
         }
         return r;
 }
@@ -267,9 +267,9 @@ static int add_overlay(const char *image, const char *role, const char *name, js
         if (path && !json_is_utf8(path, strlen(path)))
                 return 0;
         row = path ? json_push_object(rows) : NULL;
-        TRY(json_add_string(row, "role", role));
-        TRY(json_add_string(row, "path", path));
-        return json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
+        JSON_SET(row, J_STRING("role", role), J_STRING("path", path));
+        JSON_SET(row, J_STRING("key", str_show(image, strlen(image), shown, sizeof(shown))));
+        return 0;
 }
 
 static int add_image(const char *path, json_object *rows)
@@ -280,9 +280,9 @@ static int add_image(const char *path, json_object *rows)
 
         if (r < 0)
                 return r == -EIO || r == -ESTALE ? r : 0;
-        for (size_t i = 0; r >= 0 && i < data_files.n; i++)
-                r = add_overlay(path, "data-file", data_files.items[i], rows);
-        if (r >= 0 && info.backing[0] && !is_storages_own(path, info.backing))
+        for (size_t i = 0; i < data_files.n; i++)
+                r = TRY(add_overlay(path, "data-file", data_files.items[i], rows));
+        if (info.backing[0] && !is_storages_own(path, info.backing))
                 r = add_overlay(path, "backing", info.backing, rows);
         return r;
 }
@@ -308,17 +308,19 @@ static int add_tree(const char *path, unsigned depth, json_object *rows)
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 AUTO(freep) char *below = NULL;
 
-                if (!is_ignored(names.items[i]))
-                        r = str_printf(&below, "%s/%s", path, names.items[i]);
-                if (r >= 0 && below)
-                        r = add_tree(below, depth + 1, rows);
+                if (!is_ignored(names.items[i])) {
+                        below = xasprintf("%s/%s", path, names.items[i]);
+                        r = 0;
+                }
+                if (below)
+                        r = TRY(add_tree(below, depth + 1, rows));
         }
         return r;
 }
 
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err)
 {
-        int r = (*ret = json_object_new_array()) ? add_tree(dir, 0, *ret) : -ENOMEM;
+        int r = (*ret = json_array()) ? add_tree(dir, 0, *ret) : -ENOMEM;
 
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ_IMAGES, "can't read the images in %s: %s"), dir, strerror(-r))
                      : 0;
@@ -376,8 +378,8 @@ static bool leads_to(const char *name, const char *image)
  */
 static int is_overlay_of(const char *path, const char *image)
 {
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? add_image(path, rows) : -ENOMEM;
+        AUTO_JSON *rows = json_array();
+        int r = add_image(path, rows);
 
         JSON_EACH (row, rows)
                 if (leads_to(json_get_string(row, "path"), image))
@@ -432,8 +434,9 @@ bool layers_is_exported(const char *path)
 
         if (!name)
                 return false;
-        if (str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
-            str_printf(&mention, "%s\"", name) < 0 || get_mtime_ns(definition) == 0)
+        definition = xasprintf("%.*s/" EXPORT_DEFINITION, (int) (name - path), path);
+        mention = xasprintf("%s\"", name);
+        if (get_mtime_ns(definition) == 0)
                 return false;
         return fs_read_file(definition, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && strstr(xml, mention);
 }
@@ -459,8 +462,10 @@ static int examine(const Search *s, const char *path, const struct statx *st)
                 return 0;
         if (!is_recent && !file_has_same_stem(path, s->image))
                 return 0;
-        if (!is_ignored(volid_get_file_name(path)) && TRY(is_overlay_of(path, s->image)) > 0)
-                return strlist_adds(s->overlays, path);
+        if (!is_ignored(volid_get_file_name(path)) && TRY(is_overlay_of(path, s->image)) > 0) {
+                strlist_append(s->overlays, path);
+                return 0;
+        }
         return is_recent && may_be_copy(s, path, st) ? json_push_unique(s->copies, path) : 0;
 }
 
@@ -528,7 +533,7 @@ static int search_tree(const Search *s, const Lookup *top)
         return search_directory(s, top->real, SUBDIRECTORIES_MAX);
 }
 
-static int search_trees(Search *s, json_object *args, json_object *answer)
+static void search_trees(Search *s, json_object *args, json_object *answer)
 {
         JSON_EACH (tree, json_get(args, "trees")) {
                 AUTO(lookup_deinit) Lookup top = { 0 };
@@ -537,10 +542,9 @@ static int search_trees(Search *s, json_object *args, json_object *answer)
                 s->deadline_usec = json_get_bool(args, "patient", false) ? UINT64_MAX : now_usec() + TREE_USEC;
                 if (r >= 0)
                         r = search_tree(s, &top);
-                if (r < 0 && json_add(answer, "unsearched", json_object_get(tree)) < 0)
-                        return -ENOMEM;
+                if (r < 0)
+                        JSON_SET(answer, J_VALUE("unsearched", json_object_get(tree)));
         }
-        return 0;
 }
 
 /* Lists the image's newer overlays in `ret`, and adds the other results of the search to `answer`. */
@@ -564,19 +568,21 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
                      .born_s = json_get_uint(args, "born-after", 0),
                      .lost_s = json_get_uint(args, "born-before", 0),
                      .except = json_get(args, "except"),
-                     .copies = json_ensure(answer, "copies", json_object_new_array),
+                     .copies = json_ensure(answer, "copies", json_array),
                      .overlays = ret };
-        int r = json_add_uint(answer, "written", (uint64_t) st.stx_mtime.tv_sec);
+        int r = 0;
+
+        JSON_SET(answer, J_UINT("written", (uint64_t) st.stx_mtime.tv_sec));
 
         if (s.lost_s > 0)
                 s.bytes = is_file ? measure(image, json_get_string(args, "format"), st.stx_size, &base)
                                   : json_get_uint(args, "size", 0);
         s.base = base;
-        if (r >= 0 && is_file) {
+        if (is_file) {
                 dir = xstrndup(image, (size_t) (strrchr(image, '/') - image));
                 r = search_directory(&s, dir, 0);
         }
-        TRY(search_trees(&s, args, answer));
+        search_trees(&s, args, answer);
         return r;
 }
 
@@ -598,7 +604,7 @@ static bool is_snapshot_of(const char *overlay, const char *image)
  * A difference of up to FLUSH_NS is tolerated, because a base is flushed just after its overlay is made. A base in
  * another folder is a template, whose mtime may merely have been touched, so it counts only with args["patient"].
  */
-static int check_bases(const char *image, json_object *args, json_object *answer)
+static void check_bases(const char *image, json_object *args, json_object *answer)
 {
         const uint64_t since_ns = MAX(json_get_uint(args, "after", 0) * NS_PER_S, get_mtime_ns(image)) + FLUSH_NS;
         const size_t n_dir = (size_t) (volid_get_file_name(image) - image);
@@ -611,16 +617,19 @@ static int check_bases(const char *image, json_object *args, json_object *answer
                 AUTO(freep) char *above = TAKE(layer);
 
                 if (is_ignored(above) || read_header(above, info.backing_format, &info, &data_files) < 0)
-                        return 0;
+                        return;
                 if (!info.backing[0] || is_storages_own(above, info.backing))
-                        return 0;
+                        return;
                 layer = resolve(above, info.backing);
-                if (!path_is_local(layer) || path_is_device(layer))
-                        return json_add_bool01(answer, "timeless-base", true);
-                if ((strncmp(layer, image, n_dir) == 0 || is_patient) && get_mtime_ns(layer) > since_ns)
-                        return json_add_bool01(answer, "newer-base", true);
+                if (!path_is_local(layer) || path_is_device(layer)) {
+                        JSON_SET(answer, J_BOOL01("timeless-base", true));
+                        return;
+                }
+                if ((strncmp(layer, image, n_dir) == 0 || is_patient) && get_mtime_ns(layer) > since_ns) {
+                        JSON_SET(answer, J_BOOL01("newer-base", true));
+                        return;
+                }
         }
-        return 0;
 }
 
 /* Whether the path is on a shared storage. Elsewhere, this node may have an unrelated file of the same name. */
@@ -650,12 +659,12 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
 {
         const char *image = json_get_string(args, "path") ?: "", *mirror = json_get_string(args, "mirror");
         /* A device is not resolved, as it is not active yet. A missing file is left for the guest's start to report. */
-        AUTO(freep) char *top = path_is_local(image) && !path_is_device(image) ? realpath(image, NULL) : strdup(image);
+        AUTO(freep) char *top = path_is_local(image) && !path_is_device(image) ? realpath(image, NULL) : xstrdup(image);
         bool is_certain = true;
-        int r = (*ret = json_object_new_object()) ? 0 : -ENOMEM;
+        int r = (*ret = json_empty_object()) ? 0 : -ENOMEM;
 
         if (r == 0 && top && json_get_bool(args, "idle-base", false))
-                r = check_bases(top, args, *ret);
+                check_bases(top, args, *ret);
         for (unsigned depth = 1; r == 0 && top && is_certain; depth++) {
                 AUTO(strlist_deinit) StrList newer = STRLIST_INIT;
                 char shown[PATH_MAX];

@@ -171,19 +171,18 @@ static void abandon_attempt(Attempt *a)
 
         if (fd >= 0 && (!is_locked || atomic_exchange(&a->lock_fd, fd) == -EALREADY))
                 (void) close(fd);
-        if (VEC_PUSH(&hanging, a) < 0)
-                attempt_release(a);
+        VEC_APPEND(&hanging, a);
 }
 
 static int attempt(int (*resolve)(const char *path, Lookup *ret), const char *path, Lookup *ret)
 {
-        AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
+        AUTO(freep) Attempt *a = xcalloc(1, sizeof(*a));
         struct timespec deadline;
         uint64_t end_usec;
         pthread_t thread;
 
-        if (!a || strlen(path) >= sizeof(a->path))
-                return a ? -ENAMETOOLONG : -ENOMEM;
+        if (strlen(path) >= sizeof(a->path))
+                return -ENAMETOOLONG;
         if (lookup_is_silent(path))
                 return -ETIMEDOUT;
         if (is_locked_as_hanging(path))

@@ -23,6 +23,7 @@
 #include "helpers/guest/tune.h"
 #include "host/guest-process.h"
 #include "host/serve.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define EXIT_WAIT_MS 5000 /* how long to wait for QEMU to exit after it has closed its monitor */
@@ -93,14 +94,12 @@ static int run_command(const char *op, json_object *guest, json_object *args, js
 
 static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *found = json_object_new_object();
-        json_object *guests = json_ensure(found, "guests", json_object_new_array);
-        json_object *containers = json_ensure(found, "containers", json_object_new_array);
-        json_object *others = json_ensure(found, "others", json_object_new_array);
-        int r = guests && containers && others ? 0 : -ENOMEM;
+        AUTO_JSON *found = json_empty_object();
+        json_object *guests = json_ensure(found, "guests", json_array);
+        json_object *containers = json_ensure(found, "containers", json_array);
+        json_object *others = json_ensure(found, "others", json_array);
+        int r = scan_guests(root, args, guests, json_get_bool(args, "others", false) ? others : NULL);
 
-        if (r >= 0)
-                r = scan_guests(root, args, guests, json_get_bool(args, "others", false) ? others : NULL);
         if (r >= 0)
                 r = guest_process_list_containers(root, containers);
         if (r < 0)
@@ -117,7 +116,7 @@ static int scan(const char *root, json_object *args, json_object **ret, struct s
 static int locate(json_object *args, json_object **ret)
 {
         json_object *places = json_get(args, "places"), *names = json_get(args, "names");
-        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+        int r = TRY((*ret = json_array()) ? 0 : -ENOMEM);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++) {
                 const char *name = json_object_get_string(json_get_row(names, i)) ?: "";
@@ -133,19 +132,20 @@ static int locate(json_object *args, json_object **ret)
                 if (r == -ENOENT)
                         r = 0;
                 else if (r == 0)
-                        r = place_describe(places, of_id ?: name, row);
+                        TRY(place_describe(places, of_id ?: name, row));
         }
         return r;
 }
 
 static int compare_places(json_object *args, json_object **ret)
 {
-        int r = place_is_same(json_get(args, "places"), json_get_string(args, "volume") ?: "",
-                              json_get_string(args, "other") ?: "");
+        int r = TRY(place_is_same(json_get(args, "places"), json_get_string(args, "volume") ?: "",
+                                  json_get_string(args, "other") ?: ""));
 
-        if (r < 0)
-                return r;
-        return (*ret = json_object_new_object()) ? json_add_bool01(*ret, "same", r) : -ENOMEM;
+        if (!(*ret = json_empty_object()))
+                return -ENOMEM;
+        JSON_SET(*ret, J_BOOL01("same", r));
+        return 0;
 }
 
 static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)

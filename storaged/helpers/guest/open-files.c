@@ -83,11 +83,11 @@ static int add_file(void *userdata, const OpenFile *f)
         const Files *files = userdata;
         json_object *volids = open_file_is_written(f) ? files->written : files->read;
         size_t n_before = json_count_rows(volids);
-        int r = place_find_open(files->places, f->path, !files->others, volids);
 
-        if (r >= 0 && is_subject(files->subject, f, json_count_rows(volids) > n_before))
-                r = json_push_unique(volids, files->subject->volid);
-        return r;
+        TRY(place_find_open(files->places, f->path, !files->others, volids));
+        if (is_subject(files->subject, f, json_count_rows(volids) > n_before))
+                TRY(json_push_unique(volids, files->subject->volid));
+        return 0;
 }
 
 int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object *written, json_object *read)
@@ -152,22 +152,18 @@ static bool has_any(const Files *files)
  * Adds a result for `id`, a process, mount or loop device that uses volumes, and moves the volumes collected in `files`
  * into it. If `id` is NULL, discards them.
  */
-static int add_other(Files *files, const char *id)
+static void add_other(Files *files, const char *id)
 {
         AUTO_JSON *written = files->written, *read = files->read;
         json_object *row;
 
-        files->written = json_object_new_array();
-        files->read = json_object_new_array();
-        if (!files->written || !files->read)
-                return -ENOMEM;
+        files->written = json_array();
+        files->read = json_array();
         if (!id)
-                return 0;
+                return;
         row = json_push_object(files->others);
-        JSON_SET(row, J_STRING("id", id), J_STRING("owner", guest_owners[GUEST_NONE].name), J_BOOL01("running", true));
-        if (json_add(row, "open", TAKE(written)) < 0)
-                return -ENOMEM;
-        return json_add(row, "read", TAKE(read));
+        JSON_SET(row, J_STRING("id", id), J_STRING("owner", guest_owners[GUEST_NONE].name), J_BOOL01("running", true),
+                 J_VALUE("open", TAKE(written)), J_VALUE("read", TAKE(read)));
 }
 
 static int add_process(void *userdata, pid_t pid)
@@ -178,7 +174,11 @@ static int add_process(void *userdata, pid_t pid)
 
         if (r == -EACCES || r == -EPERM) /* happens if storaged does not run as root */
                 r = 0;
-        return r >= 0 && has_any(files) ? add_other(files, guest_process_describe_foreign(pid, id, sizeof(id))) : r;
+        if (r >= 0 && has_any(files)) {
+                add_other(files, guest_process_describe_foreign(pid, id, sizeof(id)));
+                return 0;
+        }
+        return r;
 }
 
 /* Whether the wanted volume backs the loop device. Inodes are compared, as sysfs may show a path in another mount. */
@@ -211,7 +211,11 @@ static int add_loop(Files *files, const char *name)
         if (r >= 0 && loop_has_subject(files->subject, path))
                 r = json_push_unique(volids, files->subject->volid);
         (void) snprintf(id, sizeof(id), MSG(LOOP_DEVICE, "loop device %s"), path);
-        return r >= 0 && has_any(files) ? add_other(files, id) : r;
+        if (r >= 0 && has_any(files)) {
+                add_other(files, id);
+                return 0;
+        }
+        return r;
 }
 
 static int add_loops(Files *files)
@@ -229,7 +233,7 @@ static int add_mounts(Files *files)
 {
         AUTO(endmntentp) FILE *table = setmntent("/proc/self/mounts", "re");
         const struct mntent *m;
-        int r = table ? 0 : -errno;
+        int r = TRY(table ? 0 : -errno);
 
         while (r >= 0 && (m = getmntent(table))) {
                 char id[ID_MAX];
@@ -239,7 +243,7 @@ static int add_mounts(Files *files)
                                        hasmntopt(m, MNTOPT_RO) ? files->read : files->written);
                 (void) snprintf(id, sizeof(id), MSG(THE_MOUNT_AT, "the mount at %s"), m->mnt_dir);
                 if (r >= 0 && has_any(files))
-                        r = add_other(files, id);
+                        add_other(files, id);
         }
         return r;
 }

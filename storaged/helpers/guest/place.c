@@ -82,9 +82,8 @@ static char *name_link(const char *path)
  */
 static int lookup_dir(const char *dir, Lookup *ret)
 {
-        AUTO(freep) char *inside = NULL;
+        AUTO(freep) char *inside = xasprintf("%s/.", dir);
 
-        inside = xasprintf("%s/.", dir);
         return lookup_path(inside, ret);
 }
 
@@ -97,7 +96,7 @@ static const char *get_real_dir(json_object *place)
         if (dir[0] != '/' || json_get_bool(place, "remote", false))
                 return NULL;
         if (!json_get(place, "real"))
-                (void) json_add_string(place, "real", lookup_dir(dir, &found) < 0 ? dir : found.real);
+                JSON_SET(place, J_STRING("real", lookup_dir(dir, &found) < 0 ? dir : found.real));
         return json_get_string(place, "real");
 }
 
@@ -154,7 +153,7 @@ static const char *skip_dir(const char *path, const char *dir)
 static char *find_entry(const char *dir, dev_t device, const char *wwid)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *top = strndup(dir, has_wildcard(dir) ? (size_t) (strrchr(dir, '/') - dir) : strlen(dir));
+        AUTO(freep) char *top = xstrndup(dir, has_wildcard(dir) ? (size_t) (strrchr(dir, '/') - dir) : strlen(dir));
 
         if (top)
                 (void) fs_list_dir(top, &names); /* the directory is missing while no volume is active */
@@ -199,25 +198,24 @@ static int find_lun_links(json_object *places, const char *target, const char *l
 {
         AUTO(globfree) glob_t devices = { 0 };
         char pattern[128];
-        int r = 0;
 
         (void) snprintf(pattern, sizeof(pattern), "/sys/class/iscsi_session/*/device/target*/*:%lu/block/*/dev",
                         strtoul(lun, NULL, 10));
         if (glob(pattern, 0, NULL, &devices) == GLOB_NOSPACE)
                 return -ENOMEM;
-        for (size_t i = 0; r >= 0 && ret->n == 0 && i < devices.gl_pathc; i++) {
+        for (size_t i = 0; ret->n == 0 && i < devices.gl_pathc; i++) {
                 AUTO(freep) char *path = NULL, *name = NULL, *number = NULL;
                 const char *file = devices.gl_pathv[i];
                 unsigned high, low;
 
-                r = str_printf(&path, "%.*s/targetname", (int) (strstr(file, "/device/") - file), file);
-                if (r < 0 || fs_read_file(path, 4096, &name, NULL) < 0 || fs_read_file(file, 64, &number, NULL) < 0)
+                path = xasprintf("%.*s/targetname", (int) (strstr(file, "/device/") - file), file);
+                if (fs_read_file(path, 4096, &name, NULL) < 0 || fs_read_file(file, 64, &number, NULL) < 0)
                         continue;
                 name[strcspn(name, "\n")] = '\0';
                 if (strcasecmp(name, target) == 0 && sscanf(number, "%u:%u", &high, &low) == 2)
-                        r = find_links(places, makedev(high, low), ret);
+                        TRY(find_links(places, makedev(high, low), ret));
         }
-        return r;
+        return 0;
 }
 
 /*
@@ -243,12 +241,20 @@ static int resolve(json_object *places, const char *path, StrList *ret)
 
         if (lookup_path(path, &found) < 0) {
                 name = name_link(path);
-                return name ? strlist_adds(ret, name) : 0;
+                if (name)
+                        strlist_append(ret, name);
+                return 0;
         }
-        if (!S_ISBLK(found.st.st_mode))
-                return strlist_adds(ret, found.real);
+        if (!S_ISBLK(found.st.st_mode)) {
+                strlist_append(ret, found.real);
+                return 0;
+        }
         name = name_device(found.st.st_rdev);
-        return name ? strlist_adds(ret, name) : find_links(places, found.st.st_rdev, ret);
+        if (name) {
+                strlist_append(ret, name);
+                return 0;
+        }
+        return find_links(places, found.st.st_rdev, ret);
 }
 
 static bool is_for_loose_files(json_object *place)
@@ -315,7 +321,7 @@ static bool may_ignore_case(json_object *place, const char *dir)
             mounts_text_find(table, dir, &mount) > 0)
                 for (size_t i = 0; i < ELEMENTSOF(types); i++)
                         is_listed |= str_eq(mount.type, types[i]);
-        (void) json_add_bool01(place, "caseless", is_listed);
+        JSON_SET(place, J_BOOL01("caseless", is_listed));
         return is_listed;
 }
 
@@ -478,25 +484,23 @@ int place_find(json_object *places, const char *name, json_object *volids)
 {
         AUTO(strlist_deinit) StrList real = STRLIST_INIT;
         AUTO_JSON *file = NULL;
-        int r = qemu_file_parse(name, &file);
+        int r = TRY(qemu_file_parse(name, &file));
         const char *path = json_get_string(file, "path");
 
-        if (r >= 0 && path)
-                r = collect(places, name, layer_skip_detour(path), false, volids);
+        if (path)
+                r = TRY(collect(places, name, layer_skip_detour(path), false, volids));
         /* A name in /dev/disk is resolved even after a match, because other storages may offer the same LUN. */
-        if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
-                r = resolve(places, path, &real);
+        if (path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
+                r = TRY(resolve(places, path, &real));
         else if (r == 0 && path && str_skip(path, "iscsi:"))
-                r = resolve_iscsi(places, str_skip(path, "iscsi:"), &real);
-        for (size_t i = 0; r >= 0 && i < real.n; i++)
-                r = collect(places, name, real.items[i], true, volids);
+                TRY(resolve_iscsi(places, str_skip(path, "iscsi:"), &real));
+        for (size_t i = 0; i < real.n; i++)
+                r = TRY(collect(places, name, real.items[i], true, volids));
         if (r == 0 && real.n == 1 && is_file_path(real.items[0]))
-                r = collect_by_mounts(places, real.items[0], volids);
+                r = TRY(collect_by_mounts(places, real.items[0], volids));
         if (r == 0 && real.n == 0 && is_file_path(path))
-                r = has_whole_place(places) ? collect_by_mounts(places, layer_skip_detour(path), volids)
-                                            : collect_loose(places, layer_skip_detour(path), true, volids);
-        if (r < 0)
-                return r;
+                TRY(has_whole_place(places) ? collect_by_mounts(places, layer_skip_detour(path), volids)
+                                            : collect_loose(places, layer_skip_detour(path), true, volids));
         return 0;
 }
 
@@ -573,7 +577,7 @@ int place_is_same(json_object *places, const char *volid, const char *other)
 static bool is_same_entry(const char *own, const char *other)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
-        AUTO(freep) char *a = strdup(own), *b = strdup(other);
+        AUTO(freep) char *a = xstrdup(own), *b = xstrdup(other);
 
         return a && b && own[0] == '/' && str_eq(strrchr(own, '/'), strrchr(other, '/')) &&
                lookup_path(own, &found) >= 0 && is_same_directory(a, b);
@@ -583,13 +587,13 @@ static bool is_same_entry(const char *own, const char *other)
  * Returns the volume id that the file would have on the storage `place`. An image's id includes its folder, unless the
  * storage has a flat layout.
  */
-static int guess_id(json_object *place, const char *path, char **ret)
+static void guess_id(json_object *place, const char *path, char **ret)
 {
         const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
 
         if (!prefix && !json_get_bool(place, "flat", false) && name > path)
                 name = memrchr(path, '/', (size_t) (name - path));
-        return str_printf(ret, "%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
+        *ret = xasprintf("%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
 }
 
 static int add_if_same(json_object *places, const char *volid, const char *path, json_object *row)
@@ -599,7 +603,9 @@ static int add_if_same(json_object *places, const char *volid, const char *path,
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
+        if (is_same_entry(own, path))
+                JSON_SET(row, J_STRING("volume", volid));
+        return 0;
 }
 
 /* Sets "volume" in `row` if the path leads to the volume, or to one of the snapshot files beside the volume. */
@@ -623,7 +629,7 @@ static int add_if_subject(json_object *places, const char *subject, const char *
                 AUTO(freep) char *volid = NULL;
 
                 if (str_eq(json_get_string(place, "storage"), subject)) {
-                        TRY(guess_id(place, path, &volid));
+                        guess_id(place, path, &volid);
                         TRY(add_if_same(places, volid, path, row));
                 }
         }
@@ -639,9 +645,9 @@ int place_find_indirect(json_object *places, const char *subject, const char *na
 
         if (r < 0 || !path_is_local(path) || path_is_device(path))
                 return r == -ENOENT ? 0 : r;
-        r = add_if_subject(places, subject, path, row);
-        if (r < 0 || json_get(row, "volume") || path[length_of_name(path)] == '\0')
-                return r;
+        TRY(add_if_subject(places, subject, path, row));
+        if (json_get(row, "volume") || path[length_of_name(path)] == '\0')
+                return 0;
         path[length_of_name(path)] = '\0';
         return add_if_subject(places, subject, path, row);
 }
@@ -665,11 +671,12 @@ int place_describe(json_object *places, const char *name, json_object *disk)
         TRY(place_find(places, name, volids));
         TRY(json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL }));
         if (is_unresolved(json_get_string(file, "path"), volids))
-                TRY(json_add_bool01(disk, "unresolved", true));
+                JSON_SET(disk, J_BOOL01("unresolved", true));
         if (json_get(file, "has_offset"))
-                TRY(json_add_string(
-                        disk, "pinned",
-                        MSG(SEES_ONLY_PART_VOLUME, "it sees only a part of the volume: stop the guest first")));
-        TRY(json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0))));
-        return json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : 0;
+                JSON_SET(disk, J_STRING("pinned", MSG(SEES_ONLY_PART_VOLUME,
+                                                      "it sees only a part of the volume: stop the guest first")));
+        JSON_SET(disk, J_STRING("volume", json_object_get_string(json_get_row(volids, 0))));
+        if (json_count_rows(volids) > 1)
+                JSON_SET(disk, J_VALUE("aliases", TAKE(volids)));
+        return 0;
 }

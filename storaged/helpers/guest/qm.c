@@ -66,7 +66,7 @@ int qm_start(const char *root, json_object *args, struct storaged_error *err)
                 strlist_append(&argv, json_get_string(args, "variable"));
         }
         for (size_t i = 0; r >= 0 && i < json_count_rows(words); i++)
-                r = strlist_adds(&argv, json_object_get_string(json_get_row(words, i)));
+                strlist_append(&argv, json_object_get_string(json_get_row(words, i)));
         if (r >= 0)
                 r = spawn(argv.items, log);
         return r < 0 ? error_set(err, r, MSG(CANNOT_RUN_QM, "can't run qm: %s"), strerror(-r)) : 0;
@@ -82,12 +82,14 @@ int qm_get_status(json_object *args, json_object **ret, struct storaged_error *e
 
         if (log < 0) /* without a log, qm has not been started since the last boot */
                 return errno == ENOENT ? 0 : error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         JSON_SET(*ret, J_BOOL01("running", flock(log, LOCK_SH | LOCK_NB) < 0));
         size = lseek(log, 0, SEEK_END);
         n = pread(log, tail, TAIL_MAX, size > TAIL_MAX ? size - TAIL_MAX : 0);
         while (n > 0 && tail[n - 1] == '\n')
                 tail[--n] = '\0';
         line = strrchr(tail, '\n') ? strrchr(tail, '\n') + 1 : tail;
-        return json_is_utf8(line, strlen(line)) ? json_add_text(*ret, "last", line) : 0;
+        if (json_is_utf8(line, strlen(line)))
+                JSON_SET(*ret, J_TEXT("last", line));
+        return 0;
 }

@@ -86,12 +86,12 @@ static int receive(Qmp *q, const char *id, unsigned timeout_s, json_object **ret
 
 static int send_command(const Qmp *q, const char *command, json_object *args, const char *id)
 {
-        AUTO_JSON *message = json_object_new_object();
+        AUTO_JSON *message = json_empty_object();
         const char *text;
 
         JSON_SET(message, J_STRING("execute", command), J_STRING("id", id));
-        if (args && json_add(message, "arguments", json_object_get(args)) < 0)
-                return -ENOMEM;
+        if (args)
+                json_set_or_null(message, "arguments", json_object_get(args));
         text = json_text(message);
         return text ? fs_write_all(q->fd, text, strlen(text)) : -ENOMEM;
 }

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "host/guest-process.h"
@@ -103,7 +104,8 @@ static bool has_remote_disks(pid_t guest)
         AUTO(freep) char *path = NULL, *line = NULL;
         size_t len = 0;
 
-        if (str_printf(&path, "/proc/%d/cmdline", guest) < 0 || fs_read_file(path, COMMAND_LINE_MAX, &line, &len) < 0)
+        path = xasprintf("/proc/%d/cmdline", guest);
+        if (fs_read_file(path, COMMAND_LINE_MAX, &line, &len) < 0)
                 return false;
         for (const char *const *sign = signs; *sign; sign++)
                 if (memmem(line, len, *sign, strlen(*sign)))
@@ -125,22 +127,23 @@ static int begin(json_object *before, pid_t guest, json_object *rows)
         AUTO(freep) char *started = NULL;
         pid_t pid;
 
-        if (json_add_int(row, "pid", guest) < 0 || json_add_bool01(row, "remote", has_remote_disks(guest)) < 0)
-                return -ENOMEM;
-        if (reader && !guest_process_has_ended(reader, 0))
-                return json_add(row, "reader", json_object_get(reader));
+        JSON_SET(row, J_INT("pid", guest), J_BOOL01("remote", has_remote_disks(guest)));
+        if (reader && !guest_process_has_ended(reader, 0)) {
+                JSON_SET(row, J_VALUE("reader", json_object_get(reader)));
+                return 0;
+        }
         pid = fork();
         if (pid < 0)
                 return -errno;
         if (pid == 0)
                 _exit(run_reader(guest));
-        reader = json_ensure(row, "reader", json_object_new_object);
+        reader = json_ensure(row, "reader", json_empty_object);
         (void) guest_process_get_start(pid, &started); /* the reader may have ended already */
         JSON_SET(reader, J_INT("pid", pid), J_STRING("started", started));
         return 0;
 }
 
-static int finish(json_object *row, uint64_t deadline)
+static void finish(json_object *row, uint64_t deadline)
 {
         pid_t reader = (pid_t) json_get_int(json_get(row, "reader"), "pid", 0), ended;
         int status = 0;
@@ -148,22 +151,22 @@ static int finish(json_object *row, uint64_t deadline)
         while ((ended = waitpid(reader, &status, WNOHANG)) == 0 && now_usec() < deadline)
                 (void) usleep(POLL_USEC);
         if (ended != reader)
-                return 0;
+                return;
         json_object_object_del(row, "reader");
         status = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
-        if (status == EXIT_LOCK_LOST && json_add_bool01(row, "lock-lost", true) < 0)
-                return -ENOMEM;
-        return json_add_bool01(row, "fails", status == EXIT_LOST || status == EXIT_LOCK_LOST);
+        if (status == EXIT_LOCK_LOST)
+                JSON_SET(row, J_BOOL01("lock-lost", true));
+        JSON_SET(row, J_BOOL01("fails", status == EXIT_LOST || status == EXIT_LOCK_LOST));
 }
 
 int reach_read(const char *root, json_object *args, json_object **ret)
 {
-        AUTO_JSON *all = json_object_new_array(), *rows = json_object_new_array();
+        AUTO_JSON *all = json_array(), *rows = json_array();
         json_object *before = json_get(args, "before");
-        int r = rows ? 0 : -ENOMEM;
+        int r = 0;
         uint64_t deadline;
 
-        if (r >= 0 && !json_get_bool(args, "only-these", false))
+        if (!json_get_bool(args, "only-these", false))
                 r = guest_process_list_qemu(root, all);
         JSON_EACH (pid, json_get(args, "pids"))
                 if (r >= 0)
@@ -176,8 +179,10 @@ int reach_read(const char *root, json_object *args, json_object **ret)
         }
         deadline = now_usec() + PATIENCE_USEC;
         JSON_EACH (row, rows)
-                if (r >= 0)
-                        r = finish(row, deadline);
+                if (r >= 0) {
+                        finish(row, deadline);
+                        r = 0;
+                }
         *ret = TAKE(rows);
         return r;
 }

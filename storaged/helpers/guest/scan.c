@@ -33,12 +33,15 @@ typedef struct Probe {
         struct storaged_error err;
 } Probe;
 
-static int make_absolute(const Probe *p, const char *name, char **ret)
+static void make_absolute(const Probe *p, const char *name, char **ret)
 {
         bool has_protocol = name[strcspn(name, ":/")] == ':';
 
-        return name[0] == '/' || has_protocol ? str_printf(ret, "%s", name)
-                                              : str_printf(ret, "/proc/%d/cwd/%s", p->pid, name);
+        if (name[0] == '/' || has_protocol) {
+                *ret = xasprintf("%s", name);
+                return;
+        }
+        *ret = xasprintf("/proc/%d/cwd/%s", p->pid, name);
 }
 
 static void *ask(void *data)
@@ -59,8 +62,8 @@ static void *ask(void *data)
 
                 free(TAKE(p->socket));
                 json_object_put(TAKE(p->status));
-                if (make_absolute(p, json_object_get_string(json_get_row(monitors, i - 1)), &p->socket) >= 0 &&
-                    qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
+                make_absolute(p, json_object_get_string(json_get_row(monitors, i - 1)), &p->socket);
+                if (qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
                     qmp_call(q, "query-status", NULL, &p->status, &p->err) >= 0)
                         (void) qmp_call(q, "query-block", NULL, &p->blocks, &p->err);
                 (void) stack_fix_names(q, p->blocks, &p->err); /* on failure, the open files still show the volume */
@@ -72,20 +75,22 @@ static void *ask(void *data)
 static int add_layer(const Probe *p, json_object *places, const char *role, const char *file, json_object *disk,
                      json_object *disk_refs)
 {
-        AUTO_JSON *layer = json_object_new_object();
+        AUTO_JSON *layer = json_empty_object();
         AUTO(freep) char *name = NULL;
         json_object *above = json_get_row(disk_refs, json_count_rows(disk_refs) - 1);
 
         if (!file)
                 return 0;
-        if (make_absolute(p, file, &name) < 0 || place_describe(places, name, layer) < 0 ||
+        make_absolute(p, file, &name);
+        if (place_describe(places, name, layer) < 0 ||
             json_copy_members(layer, disk, (const char *const[]) { "key", "attached", "readonly", NULL }) < 0)
                 return -ENOMEM;
         JSON_SET(layer, J_STRING("role", role), J_IF(str_eq(role, "backing"), J_BOOL01("readonly", true)));
         if (str_eq(json_get_string(layer, "path"), json_get_string(above, "path")) ||
             str_eq(json_get_string(layer, "path"), json_get_string(disk, "path")))
                 return 0;
-        return json_push(disk_refs, TAKE(layer));
+        json_array_append(disk_refs, TAKE(layer));
+        return 0;
 }
 
 static int add_layers(const Probe *p, json_object *places, json_object *image, json_object *disk,
@@ -165,11 +170,11 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
                            J_IF(fill_never_pauses(block), J_BOOL01("never-pauses", true)));
         json_array_append(disks, disk);
         if (is_encrypted(json_get(medium, "image")))
-                TRY(json_add_string(disk, "pinned",
-                                    MSG(QEMU_DECRYPTS_MIRROR_WRITE_CLEAR,
-                                        "QEMU decrypts it, so a mirror would write clear text: stop the guest first")));
-        if (make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
-                return -ENOMEM;
+                JSON_SET(disk,
+                         J_STRING("pinned",
+                                  MSG(QEMU_DECRYPTS_MIRROR_WRITE_CLEAR,
+                                      "QEMU decrypts it, so a mirror would write clear text: stop the guest first")));
+        make_absolute(p, json_get_string(medium, "file") ?: "", &name);
         TRY(place_describe(places, name, disk));
         TRY(pin_second_paths(disks, disk));
         return add_layers(p, places, json_get(medium, "image"), disk, disks);
@@ -184,7 +189,7 @@ static int add_arguments(const Probe *p, json_object *places, json_object *disk_
 
         for (size_t i = 0; i < json_count_rows(files); i++) {
                 const char *name = json_object_get_string(json_get_row(files, i));
-                AUTO_JSON *disk_ref = json_object_new_object(), *file = NULL;
+                AUTO_JSON *disk_ref = json_empty_object(), *file = NULL;
                 const char *path;
 
                 if (qemu_file_parse(name, &file) < 0)
@@ -248,9 +253,9 @@ static int begin_probe(Probe *p, json_object *places, ScanFilter *only)
         int r;
 
         p->pid = (pid_t) json_get_int(p->process, "pid", 0);
-        p->written = json_object_new_array();
-        p->read = json_object_new_array();
-        r = p->written && p->read ? open_files_of_guest(p->pid, places, &only->subject, p->written, p->read) : -ENOMEM;
+        p->written = json_array();
+        p->read = json_array();
+        r = open_files_of_guest(p->pid, places, &only->subject, p->written, p->read);
         p->is_asked = r >= 0 && (wants_all || has_wanted(p->written, only) || has_wanted(p->read, only));
         p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
         return r;
@@ -259,8 +264,8 @@ static int begin_probe(Probe *p, json_object *places, ScanFilter *only)
 static int add_guest(const Probe *p, json_object *places, json_object *guests)
 {
         static const char *const members[] = { "name", "uuid", "pid", "started", "monitors", NULL };
-        AUTO_JSON *guest = json_object_new_object();
-        json_object *disk_refs = json_ensure(guest, "needs", json_object_new_array);
+        AUTO_JSON *guest = json_empty_object();
+        json_object *disk_refs = json_ensure(guest, "needs", json_array);
         int r;
 
         alloc_check(disk_refs);
@@ -276,7 +281,8 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
                 return 0;
         if (r < 0)
                 return r;
-        return json_push(guests, TAKE(guest));
+        json_array_append(guests, TAKE(guest));
+        return 0;
 }
 
 static bool has_descriptors(json_object *places, const char *storage)
@@ -290,8 +296,8 @@ int scan_guests(const char *root, json_object *args, json_object *guests, json_o
         const char *storage = json_get_string(args, "storage");
         AUTO(filter_deinit)
         ScanFilter only = { .storage = storage && has_descriptors(places, storage) ? storage : NULL };
-        AUTO_JSON *processes = json_object_new_array();
-        int r = processes ? guest_process_list_qemu(root, processes) : -ENOMEM;
+        AUTO_JSON *processes = json_array();
+        int r = guest_process_list_qemu(root, processes);
         size_t n = json_count_rows(processes);
         AUTO(freep) Probe *probes = calloc(n + 1, sizeof(*probes));
 

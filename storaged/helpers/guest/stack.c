@@ -23,7 +23,7 @@
 #include "wire/guest.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PARKING "storaged-parking"
@@ -67,14 +67,13 @@ static int attempt(const Stack *s, const char *command, json_object *args)
 
 static json_object *with_flag(json_object *o, const char *key, bool value)
 {
-        return json_with(o, key, json_object_new_boolean(value));
+        return JSON_WITH(o, J_BOOLEAN(key, value));
 }
 
 static json_object *with_no_backing(json_object *o)
 {
-        AUTO_JSON *owned = o;
-
-        return json_add(owned, "backing", NULL) < 0 ? NULL : TAKE(owned);
+        json_set_or_null(o, "backing", NULL);
+        return o;
 }
 
 /* --- reading the block graph */
@@ -120,7 +119,7 @@ static int read_graph(Stack *s)
                 return error_set(s->err, -EBUSY,
                                  MSG(QEMU_HAS_STREAM_JOB, "QEMU has a stream job: wait for it, and dismiss it"));
         TRY(qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err));
-        return execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
+        return execute(s, "query-named-block-nodes", with_flag(json_empty_object(), "flat", true), &s->nodes);
 }
 
 static int find_top(Stack *s, json_object *args)
@@ -154,7 +153,7 @@ int stack_fix_names(Qmp *q, json_object *blocks, struct storaged_error *err)
                 node = json_find_row(s.devices, "node-name", get_name(medium));
                 while (json_get(node, "parent")) /* descend through the filter and format nodes */
                         node = json_get(node, "parent");
-                TRY(json_add_text(medium, "file", json_get_string(get_node(&s, node), "file")));
+                JSON_SET(medium, J_TEXT("file", json_get_string(get_node(&s, node), "file")));
         }
         return 0;
 }
@@ -206,11 +205,12 @@ static uid_t get_user(const Stack *s)
 static int check_access(const Stack *s)
 {
         const char *path = get_path(s, s->top);
-        int r = attempt(s, "blockdev-del", TEXTS("node-name", PROBE));
+        int r = attempt(s, "blockdev-del", JSON_OBJECT(J_STRING("node-name", PROBE)));
 
         if (r >= 0)
                 r = execute(s, "blockdev-add",
-                            TEXTS("driver", "host_device", "node-name", PROBE, "filename", path, "locking", "off"),
+                            JSON_OBJECT(J_STRING("driver", "host_device"), J_STRING("node-name", PROBE),
+                                        J_STRING("filename", path), J_STRING("locking", "off")),
                             NULL);
         if (r == -EREMOTEIO)
                 return error_set(s->err, -EBUSY,
@@ -220,7 +220,7 @@ static int check_access(const Stack *s)
                                  get_user(s), path);
         if (r < 0)
                 return r;
-        return execute(s, "blockdev-del", TEXTS("node-name", PROBE), NULL);
+        return execute(s, "blockdev-del", JSON_OBJECT(J_STRING("node-name", PROBE)), NULL);
 }
 
 static int op_check(Stack *s)
@@ -255,36 +255,39 @@ static int op_check(Stack *s)
 
 static int op_show(Stack *s)
 {
-        json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
+        json_object *paths = json_ensure(*s->ret = json_empty_object(), "layers", json_array);
 
         if (!paths)
                 return -ENOMEM;
         TRY(read_disk(s));
         LAYER_EACH (layer, s->top)
-                TRY(json_push(paths, json_object_new_string(get_path(s, layer))));
-        return json_add_uint(*s->ret, "written",
-                             json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0));
+                json_array_append(paths, json_string(get_path(s, layer)));
+        JSON_SET(*s->ret, J_UINT("written",
+                                 json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0)));
+        return 0;
 }
 
 /* --- building QMP transactions */
 
 /* Appends an action to a QMP transaction, and takes the reference to `data`. */
-static int add_action(json_object *actions, const char *type, json_object *data)
+static void add_action(json_object *actions, const char *type, json_object *data)
 {
-        return json_push(actions, json_with(TEXTS("type", type), "data", data));
+        json_array_append(actions, JSON_OBJECT(J_STRING("type", type), J_VALUE("data", data)));
 }
 
 static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char *from, const char *to)
 {
         const char *name = json_get_string(bitmap, "name");
-        AUTO_JSON *merge = TEXTS("node", to, "target", name);
-        AUTO_JSON *copy =
-                with_flag(TEXTS("node", to, "name", name), "disabled", !json_get_bool(bitmap, "recording", true));
+        AUTO_JSON *merge = JSON_OBJECT(J_STRING("node", to), J_STRING("target", name));
+        AUTO_JSON *copy = with_flag(JSON_OBJECT(J_STRING("node", to), J_STRING("name", name)), "disabled",
+                                    !json_get_bool(bitmap, "recording", true));
 
         TRY(json_copy_members(copy, bitmap, (const char *const[]) { "granularity", "persistent", NULL }));
-        TRY(json_push(json_ensure(merge, "bitmaps", json_object_new_array), TEXTS("node", from, "name", name)));
-        TRY(add_action(actions, "block-dirty-bitmap-add", TAKE(copy)));
-        return add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
+        json_array_append(json_ensure(merge, "bitmaps", json_array),
+                          JSON_OBJECT(J_STRING("node", from), J_STRING("name", name)));
+        add_action(actions, "block-dirty-bitmap-add", TAKE(copy));
+        add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
+        return 0;
 }
 
 /*
@@ -293,25 +296,27 @@ static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char
  */
 static int add_bitmaps(const Stack *s, json_object *actions, const char *from, const char *to, bool moves)
 {
-
         JSON_EACH (bitmap, get_bitmaps(s, from)) {
                 const char *name = json_get_string(bitmap, "name");
 
                 if (!name || json_get_bool(bitmap, "busy", false))
                         continue;
                 if (json_find_row(get_bitmaps(s, to), "name", name))
-                        TRY(execute(s, "block-dirty-bitmap-remove", TEXTS("node", to, "name", name), NULL));
+                        TRY(execute(s, "block-dirty-bitmap-remove",
+                                    JSON_OBJECT(J_STRING("node", to), J_STRING("name", name)), NULL));
                 if (!json_get_bool(bitmap, "inconsistent", false))
                         TRY(add_bitmap_copy(actions, bitmap, from, to));
                 if (moves)
-                        TRY(add_action(actions, "block-dirty-bitmap-remove", TEXTS("node", from, "name", name)));
+                        add_action(actions, "block-dirty-bitmap-remove",
+                                   JSON_OBJECT(J_STRING("node", from), J_STRING("name", name)));
         }
         return 0;
 }
 
 static int add_switch(const Stack *s, json_object *actions, const char *overlay)
 {
-        TRY(add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", overlay)));
+        add_action(actions, "blockdev-snapshot",
+                   JSON_OBJECT(J_STRING("node", get_name(s->top)), J_STRING("overlay", overlay)));
         return add_bitmaps(s, actions, get_name(s->top), overlay, true);
 }
 
@@ -330,17 +335,18 @@ static void make_name(char ret[static NAME_SIZE])
  */
 static json_object *describe_node(const Stack *s, const char *driver, const char *name)
 {
-        json_object *cache = json_get(get_file(s, s->top), "cache"), *copy = json_object_new_object();
+        json_object *cache = json_get(get_file(s, s->top), "cache"), *copy = json_empty_object();
 
         copy = with_flag(copy, "direct", json_get_bool(cache, "direct", true));
         copy = with_flag(copy, "no-flush", json_get_bool(cache, "no-flush", false));
-        return json_with(TEXTS("driver", driver, "node-name", name, "discard", "unmap"), "cache", copy);
+        return JSON_OBJECT(J_STRING("driver", driver), J_STRING("node-name", name), J_STRING("discard", "unmap"),
+                           J_VALUE("cache", copy));
 }
 
 static json_object *describe_device(const Stack *s, const char *name, const char *path)
 {
-        return with_flag(json_with(describe_node(s, "host_device", name), "filename", json_object_new_string(path)),
-                         "auto-read-only", true);
+        return JSON_WITH(describe_node(s, "host_device", name), J_STRING("filename", path),
+                         J_BOOLEAN("auto-read-only", true));
 }
 
 /*
@@ -354,11 +360,11 @@ static json_object *describe_layer(const Stack *s, const char *driver, const cha
 
         make_name(name);
         make_name(file);
-        node = json_with(describe_node(s, driver, name), "file", describe_device(s, file, path));
+        node = JSON_WITH(describe_node(s, driver, name), J_VALUE("file", describe_device(s, file, path)));
         if (!str_eq(driver, "qcow2"))
                 return node;
-        node = json_with(node, "detect-zeroes", json_object_new_string(unmaps ? "unmap" : "on"));
-        return json_with(node, "l2-cache-size", json_object_new_uint64(IMAGE_L2_CACHE_MAX));
+        return JSON_WITH(node, J_STRING("detect-zeroes", unmaps ? "unmap" : "on"),
+                         J_UINT("l2-cache-size", IMAGE_L2_CACHE_MAX));
 }
 
 static int add_overlay(const Stack *s, const char *path, json_object *actions)
@@ -371,8 +377,8 @@ static int add_overlay(const Stack *s, const char *path, json_object *actions)
 
 static int op_push(Stack *s)
 {
-        AUTO_JSON *args = json_object_new_object();
-        json_object *actions = json_ensure(args, "actions", json_object_new_array);
+        AUTO_JSON *args = json_empty_object();
+        json_object *actions = json_ensure(args, "actions", json_array);
 
         TRY(read_graph(s));
         JSON_EACH (disk, json_get(s->args, "disks")) {
@@ -386,19 +392,19 @@ static int op_push(Stack *s)
 static int op_inside(Stack *s)
 {
         TRY(read_disk(s));
-        return execute(s,
-                       json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
-                                                   : "blockdev-snapshot-internal-sync",
-                       TEXTS("device", get_name(s->top), "name", json_get_string(s->args, "name")), NULL);
+        return execute(
+                s,
+                json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                            : "blockdev-snapshot-internal-sync",
+                JSON_OBJECT(J_STRING("device", get_name(s->top)), J_STRING("name", json_get_string(s->args, "name"))),
+                NULL);
 }
 
 static int op_resize(Stack *s)
 {
         TRY(read_disk(s));
-        return execute(
-                s, "block_resize",
-                json_with(TEXTS("node-name", get_name(s->top)), "size", json_object_get(json_get(s->args, "size"))),
-                NULL);
+        return execute(s, "block_resize", JSON_OBJECT(J_STRING("node-name", get_name(s->top)), J_COPY("size", s->args)),
+                       NULL);
 }
 
 /* --- merging a layer into its backing image */
@@ -416,7 +422,7 @@ static const char *find_layer(const Stack *s, const char *key)
 
 static json_object *with_speed(const Stack *s, json_object *o)
 {
-        return json_with(o, "speed", json_object_new_uint64(json_get_uint(s->args, "speed", 0)));
+        return JSON_WITH(o, J_UINT("speed", json_get_uint(s->args, "speed", 0)));
 }
 
 /* Flushes a node through the human monitor, as QMP has no such command. That monitor reports errors as output. */
@@ -428,7 +434,7 @@ static int flush_node(const Stack *s, const char *name)
         int r;
 
         (void) snprintf(line, sizeof(line), "qemu-io \"%s\" flush", name);
-        r = execute(s, "human-monitor-command", TEXTS("command-line", line), &output);
+        r = execute(s, "human-monitor-command", JSON_OBJECT(J_STRING("command-line", line)), &output);
         text = json_object_get_string(output) ?: "";
         if (text[0])
                 return error_set(s->err, -EREMOTEIO,
@@ -444,7 +450,7 @@ static int op_flush(Stack *s)
 
 static int op_flush_all(Stack *s)
 {
-        TRY(execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes));
+        TRY(execute(s, "query-named-block-nodes", with_flag(json_empty_object(), "flat", true), &s->nodes));
         JSON_EACH (node, s->nodes)
                 if (str_eq(json_get_string(node, "drv"), "qcow2") && !json_get_bool(node, "ro", false))
                         TRY(flush_node(s, json_get_string(node, "node-name") ?: ""));
@@ -461,17 +467,18 @@ static int op_commit(Stack *s)
 
         TRY(read_disk(s));
         TRY(flush_node(s, find_layer(s, "base")));
-        args = TEXTS("job-id", GUEST_MERGE_JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"),
-                     "base-node", find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
+        args = JSON_OBJECT(J_STRING("job-id", GUEST_MERGE_JOB), J_STRING("device", get_name(s->top)),
+                           J_STRING("top-node", find_layer(s, "top")), J_STRING("base-node", find_layer(s, "base")),
+                           J_STRING("backing-file", json_get_string(s->args, "backing")));
         return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
 }
 
 static int carry(const Stack *s, const char *from, const char *to, bool moves)
 {
-        AUTO_JSON *args = json_object_new_object();
-        int r = add_bitmaps(s, json_ensure(args, "actions", json_object_new_array), from, to, moves);
+        AUTO_JSON *args = json_empty_object();
+        int r = TRY(add_bitmaps(s, json_ensure(args, "actions", json_array), from, to, moves));
 
-        return r < 0 || !get_bitmaps(s, from) ? r : execute(s, "transaction", TAKE(args), NULL);
+        return !get_bitmaps(s, from) ? r : execute(s, "transaction", TAKE(args), NULL);
 }
 
 static int op_carry(Stack *s)
@@ -492,13 +499,13 @@ static int close_unused(Stack *s)
 
         TRY(block_job_finish(s->qmp, "abort", GUEST_MERGE_JOB, s->err));
         TRY(read_graph(s));
-        TRY(execute(s, "query-blockstats", with_flag(json_object_new_object(), "query-nodes", true), &layers));
+        TRY(execute(s, "query-blockstats", with_flag(json_empty_object(), "query-nodes", true), &layers));
         JSON_EACH (layer, layers)
                 if (is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING))
-                        TRY(attempt(s, "blockdev-del", TEXTS("node-name", get_name(layer))));
+                        TRY(attempt(s, "blockdev-del", JSON_OBJECT(J_STRING("node-name", get_name(layer)))));
         JSON_EACH (node, s->nodes)
                 if (is_ours(s, json_get_string(node, "file")))
-                        TRY(attempt(s, "blockdev-del", TEXTS("node-name", get_name(node))));
+                        TRY(attempt(s, "blockdev-del", JSON_OBJECT(J_STRING("node-name", get_name(node)))));
         return 0;
 }
 
@@ -515,12 +522,14 @@ static bool is_parked(const Stack *s)
  */
 static int unpark(Stack *s)
 {
-        int r = close_unused(s);
+        TRY(close_unused(s));
         json_object *base = json_get(json_find_row(s->devices, "node-name", PARKING), "backing");
 
-        if (r < 0 || !is_parked(s))
-                return r;
-        TRY(execute(s, "block-commit", TEXTS("job-id", GUEST_MERGE_JOB, "device", PARKING, "base-node", get_name(base)),
+        if (!is_parked(s))
+                return 0;
+        TRY(execute(s, "block-commit",
+                    JSON_OBJECT(J_STRING("job-id", GUEST_MERGE_JOB), J_STRING("device", PARKING),
+                                J_STRING("base-node", get_name(base))),
                     NULL));
         (void) carry(s, PARKING, get_name(base), true); /* a failure loses only the dirty bitmaps */
         TRY(block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err));
@@ -540,7 +549,7 @@ static int op_tidy(Stack *s)
 
 static json_object *describe_parking(json_object *file)
 {
-        return json_with(TEXTS("driver", "qcow2", "node-name", PARKING), "file", file);
+        return JSON_OBJECT(J_STRING("driver", "qcow2"), J_STRING("node-name", PARKING), J_VALUE("file", file));
 }
 
 /*
@@ -549,7 +558,7 @@ static json_object *describe_parking(json_object *file)
  */
 static int park(const Stack *s)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         ProcSpec spec = PROC_SPEC_INIT;
         const char *path = s->parking;
@@ -564,10 +573,11 @@ static int park(const Stack *s)
         if (get_user(s) != 0 && lchown(path, get_user(s), (gid_t) -1) < 0)
                 return error_set(s->err, -errno, "can't give %s to QEMU's user: %s", path, strerror(errno));
         TRY(execute(s, "blockdev-add",
-                    with_no_backing(describe_parking(
-                            TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
+                    with_no_backing(describe_parking(JSON_OBJECT(J_STRING("driver", "file"),
+                                                                 J_STRING("node-name", (PARKING "-file")),
+                                                                 J_STRING("filename", path)))),
                     NULL));
-        TRY(add_switch(s, json_ensure(args, "actions", json_object_new_array), PARKING));
+        TRY(add_switch(s, json_ensure(args, "actions", json_array), PARKING));
         return execute(s, "transaction", TAKE(args), NULL);
 }
 
@@ -581,22 +591,23 @@ static json_object *describe_by_links(const Stack *s, json_object *layer)
         json_object *node = describe_layer(s, json_get_string(get_node(s, layer), "drv"),
                                            json_get_string(json_get(s->args, "links"), path) ?: path);
 
-        return json_get(layer, "backing") ? json_with(node, "backing", describe_by_links(s, json_get(layer, "backing")))
-                                          : node;
+        return json_get(layer, "backing")
+                       ? JSON_WITH(node, J_VALUE("backing", describe_by_links(s, json_get(layer, "backing"))))
+                       : node;
 }
 
 static int op_pin(Stack *s)
 {
-        AUTO_JSON *stack = NULL, *changes = json_object_new_array();
+        AUTO_JSON *stack = NULL, *changes = json_array();
 
         TRY(read_disk(s));
         TRY(park(s));
         TRY(fault_point("snap.parked"));
         stack = with_flag(describe_by_links(s, s->top), "read-only", true);
-        TRY(json_push(changes, json_with(describe_parking(json_object_new_string(PARKING "-file")), "backing",
-                                         json_object_new_string(get_name(stack)))));
+        json_array_append(changes, JSON_WITH(describe_parking(json_string(PARKING "-file")),
+                                             J_STRING("backing", get_name(stack))));
         TRY(execute(s, "blockdev-add", TAKE(stack), NULL));
-        TRY(execute(s, "blockdev-reopen", json_with(json_object_new_object(), "options", TAKE(changes)), NULL));
+        TRY(execute(s, "blockdev-reopen", JSON_OBJECT(J_VALUE("options", TAKE(changes))), NULL));
         return op_tidy(s);
 }
 

@@ -11,6 +11,7 @@
 
 #include <curl/curl.h>
 
+#include "base/alloc.h"
 #include "base/hostname.h"
 #include "helpers/notify/mail.h"
 
@@ -43,9 +44,8 @@ static void transfer_deinit(Transfer *t)
 
 static void add_to_list(Transfer *t, const char *prefix, const char *text)
 {
-        AUTO(freep) char *item = NULL;
-        struct curl_slist *longer =
-                str_printf(&item, "%s%s", prefix, text) < 0 ? NULL : curl_slist_append(t->list, item);
+        AUTO(freep) char *item = xasprintf("%s%s", prefix, text);
+        struct curl_slist *longer = curl_slist_append(t->list, item);
 
         if (longer)
                 t->list = longer;
@@ -85,12 +85,12 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
                 port = "25";
         else if (!port)
                 port = is_starttls ? "587" : "465";
-        if (!is_complete || strlist_split(&recipients, to, ", ") < 0 ||
-            str_printf(&url, strchr(server, ':') ? "%s://[%s]:%s/%s" : "%s://%s:%s/%s",
-                       is_starttls || is_insecure ? "smtp" : "smtps", server, port, self) < 0) {
+        if (!is_complete || strlist_split(&recipients, to, ", ") < 0) {
                 t->has_failed = true;
                 return;
         }
+        url = xasprintf(strchr(server, ':') ? "%s://[%s]:%s/%s" : "%s://%s:%s/%s",
+                        is_starttls || is_insecure ? "smtp" : "smtps", server, port, self);
         for (size_t i = 0; i < recipients.n; i++)
                 add_to_list(t, "", recipients.items[i]);
         mail_format(from, &recipients, message, &t->mail);

@@ -1,7 +1,7 @@
 # storaged-notify: sends webhooks and mail, so that the daemon need not link libcurl.
 all: $(B)/storaged-notify
 
-$(B)/storaged-notify: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/notify/*.c)) $(B)/obj/storaged/base/hostname.o $(B)/obj/storaged/base/str.o $(B)/obj/storaged/wire/json.o
+$(B)/storaged-notify: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/notify/*.c)) $(B)/obj/storaged/base/hostname.o $(B)/obj/storaged/base/alloc.o $(B)/obj/storaged/base/str.o $(B)/obj/storaged/wire/json.o
 	$(link) $^ -lcurl $(LIBS_COMMON)
 
 .PHONY: install-monitoring

@@ -126,7 +126,7 @@ static const char *os_type(uint64_t id)
 }
 
 /* Adds the guest's name, reduced to the characters that a host name may have. */
-static int add_name(Appliance *a, const xmlNode *system)
+static void add_name(Appliance *a, const xmlNode *system)
 {
         const char *given = *value(system, "Name") ? value(system, "Name") : attribute(system, "id");
         char name[256];
@@ -138,7 +138,7 @@ static int add_name(Appliance *a, const xmlNode *system)
                 else if (isspace((unsigned char) *p) && n > 0 && name[n - 1] != '-')
                         name[n++] = '-';
         name[n] = '\0';
-        return json_add_text(a->args, "name", name);
+        JSON_SET(a->args, J_TEXT("name", name));
 }
 
 static const char *bus_of(const Appliance *a, const xmlNode *item, unsigned *ret_slots)
@@ -176,12 +176,11 @@ static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
                          slots, bus);
 }
 
-static int warn(Appliance *a, const char *type, const char *key, const char *text)
+static void warn(Appliance *a, const char *type, const char *key, const char *text)
 {
         json_object *row = json_push_object(a->warnings);
 
-        JSON_SET(row, J_STRING("type", type), J_STRING("key", key));
-        return json_add_text(row, "value", text);
+        JSON_SET(row, J_STRING("type", type), J_STRING("key", key), J_TEXT("value", text));
 }
 
 static int add_disk(Appliance *a, const xmlNode *item)
@@ -192,13 +191,15 @@ static int add_disk(Appliance *a, const xmlNode *item)
         const char *name = attribute(file, "href");
         uint64_t bytes = to_bytes(attribute(disk, "capacity"), attribute(disk, "capacityAllocationUnits"), 1);
         AUTO(freep) char *volid = NULL;
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         char slot[16];
 
-        if (!file)
-                return warn(a, "left-out", "empty-disk", attribute(disk, "diskId"));
-        if (*attribute(disk, "parentRef") && warn(a, "left-out", "parent-disk", attribute(disk, "parentRef")) < 0)
-                return -ENOMEM;
+        if (!file) {
+                warn(a, "left-out", "empty-disk", attribute(disk, "diskId"));
+                return 0;
+        }
+        if (*attribute(disk, "parentRef"))
+                warn(a, "left-out", "parent-disk", attribute(disk, "parentRef"));
         if (name[0] == '.' || !name[0] || name[strspn(name, NAME_CHARACTERS "_+= ")])
                 return error_set(&a->err, -EINVAL,
                                  MSG(DISK_NOT_PLAIN_NAME_FILE_BESIDE,
@@ -211,7 +212,8 @@ static int add_disk(Appliance *a, const xmlNode *item)
         JSON_SET(row, J_STRING("volid", volid));
         if (bytes > 0)
                 JSON_SET(row, J_UINT("size", bytes));
-        return json_add(a->disks, slot, TAKE(row));
+        JSON_SET(a->disks, J_VALUE(slot, TAKE(row)));
+        return 0;
 }
 
 static const char *choose_model(const char *given)
@@ -221,15 +223,15 @@ static const char *choose_model(const char *given)
         return strcasecmp(given, "e1000e") == 0 ? "e1000e" : "e1000";
 }
 
-static int add_interface(Appliance *a, const xmlNode *item)
+static void add_interface(Appliance *a, const xmlNode *item)
 {
         const char *model = choose_model(value(item, "ResourceSubType"));
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         char slot[16];
 
         (void) snprintf(slot, sizeof(slot), "net%d", json_object_object_length(a->net));
         JSON_SET(row, J_STRING("model", model));
-        return json_add(a->net, slot, TAKE(row));
+        JSON_SET(a->net, J_VALUE(slot, TAKE(row)));
 }
 
 /*
@@ -259,16 +261,20 @@ static int add_item(Appliance *a, const xmlNode *item)
                 return 0;
         switch (number(value(item, "ResourceType"))) {
         case CPU:
-                return json_add_uint(a->args, "cores", number(quantity));
+                JSON_SET(a->args, J_UINT("cores", number(quantity)));
+                return 0;
         case MEMORY:
-                return json_add_uint(a->args, "memory",
-                                     to_bytes(quantity, value(item, "AllocationUnits"), 1u << 20) >> 20);
+                JSON_SET(a->args, J_UINT("memory", to_bytes(quantity, value(item, "AllocationUnits"), 1u << 20) >> 20));
+                return 0;
         case DISK:
                 return add_disk(a, item);
         case ETHERNET:
-                return add_interface(a, item);
+                add_interface(a, item);
+                return 0;
         default:
-                return str_eq(value(item, "ResourceSubType"), "vmware.vtpm") ? warn(a, "left-out", "tpm", NULL) : 0;
+                if (str_eq(value(item, "ResourceSubType"), "vmware.vtpm"))
+                        warn(a, "left-out", "tpm", NULL);
+                return 0;
         }
 }
 
@@ -284,25 +290,25 @@ static bool has_efi(const Appliance *a, const xmlNode *system)
                str_skip(attribute(virtualbox, "type"), "EFI");
 }
 
-static int add_firmware(Appliance *a, const xmlNode *system)
+static void add_firmware(Appliance *a, const xmlNode *system)
 {
         if (!has_efi(a, system))
-                return 0;
-        if (warn(a, "efi-state-lost", "bios", "ovmf") < 0 || json_add_string(a->args, "bios", "ovmf") < 0)
-                return -ENOMEM;
-        return json_add_int(a->disks, "efidisk0", 1);
+                return;
+        warn(a, "efi-state-lost", "bios", "ovmf");
+        JSON_SET(a->args, J_STRING("bios", "ovmf"));
+        JSON_SET(a->disks, J_INT("efidisk0", 1));
 }
 
-static int begin_answer(Appliance *a)
+static void begin_answer(Appliance *a)
 {
         a->answer = json_tokener_parse("{\"type\":\"vm\",\"create-args\":{},\"disks\":{},\"net\":{},\"warnings\":[]}");
         a->args = json_get(a->answer, "create-args");
         a->disks = json_get(a->answer, "disks");
         a->net = json_get(a->answer, "net");
         a->warnings = json_get(a->answer, "warnings");
-        if (json_add_string(a->answer, "source", a->volname) < 0)
-                return -ENOMEM;
-        return a->is_archive ? json_add_string(json_push_object(a->warnings), "type", "ova-needs-extracting") : 0;
+        JSON_SET(a->answer, J_STRING("source", a->volname));
+        if (a->is_archive)
+                JSON_SET(json_push_object(a->warnings), J_STRING("type", "ova-needs-extracting"));
 }
 
 static int describe(Appliance *a, const xmlDoc *doc)
@@ -321,8 +327,8 @@ static int describe(Appliance *a, const xmlDoc *doc)
                 return error_set(
                         &a->err, -EINVAL,
                         MSG(NOT_DESCRIBE_EXACTLY_ONE_VIRTUAL, "it does not describe exactly one virtual machine"));
-        TRY(begin_answer(a));
-        TRY(add_name(a, system));
+        begin_answer(a);
+        add_name(a, system);
         JSON_SET(a->args,
                  J_STRING("ostype", os_type(number(attribute(child(system, "OperatingSystemSection"), "id")))));
         for (const xmlNode *item = a->hardware->children; item; item = item->next) {
@@ -333,9 +339,10 @@ static int describe(Appliance *a, const xmlDoc *doc)
                                          ITEMS_MAX);
                 TRY(add_item(a, item));
         }
-        TRY(add_firmware(a, system));
+        add_firmware(a, system);
         TRY(strbuf_error(&a->boot));
-        return json_add_text(a->args, "boot", a->boot.data);
+        JSON_SET(a->args, J_TEXT("boot", a->boot.data));
+        return 0;
 }
 
 int main(int argc, char **argv)

@@ -20,6 +20,7 @@
 #include "base/try.h"
 #include "helpers/relay/tunnel.h"
 #include "host/serve.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define PORT_FIRST 60000 /* Proxmox VE's ports for migrations */
@@ -284,8 +285,8 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         if (pid == 0)
                 run_in_background(&relay, json_get_bool(args, "installed", false));
         (void) setpgid(pid, pid); /* Give the child its own process group, because storaged may kill ours. */
-        *ret = json_object_new_object();
-        return json_add_uint(*ret, "port", relay.port);
+        *ret = JSON_OBJECT(J_UINT("port", relay.port));
+        return 0;
 }
 
 int main(void)

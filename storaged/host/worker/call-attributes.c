@@ -101,7 +101,7 @@ static int copy_to_directory(Call *c, Attributes *a, int from_parent, const char
         if (host->progress(host->handle, 0, 0) != 0)
                 return error_set(c->err, -ECANCELED,
                                  MSG(COPYING_ATTRIBUTES_STOPPED, "copying the attributes was stopped"));
-        while (r >= 0 && (errno = 0, e = readdir(dir))) {
+        while ((errno = 0, e = readdir(dir))) {
                 struct stat st;
 
                 if (str_eq(e->d_name, ".."))
@@ -109,15 +109,14 @@ static int copy_to_directory(Call *c, Attributes *a, int from_parent, const char
                 if (fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
                         break;
                 if (S_ISDIR(st.st_mode) && !str_eq(e->d_name, "."))
-                        r = st.st_dev == device
+                        TRY(st.st_dev == device
                                     ? copy_to_directory(c, a, dirfd(dir), e->d_name, target, e->d_name, device)
-                                    : 0;
+                                    : 0);
                 else if (!S_ISSOCK(st.st_mode))
-                        r = copy_to_entry(c, a, dirfd(dir), target, e->d_name);
+                        TRY(copy_to_entry(c, a, dirfd(dir), target, e->d_name));
         }
-        return r >= 0 && errno != 0
-                       ? error_set(c->err, -errno, MSG(CANNOT_READ_DIRECTORY, "can't read directory '%s': %m"), from)
-                       : r;
+        return errno != 0 ? error_set(c->err, -errno, MSG(CANNOT_READ_DIRECTORY, "can't read directory '%s': %m"), from)
+                          : r;
 }
 
 static int flush_tree(Call *c, const char *path)

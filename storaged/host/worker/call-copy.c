@@ -92,9 +92,9 @@ static int open_stream(Call *c, struct storaged_stream *ret)
 
 static int copy_stream(Call *c, struct storaged_stream *stream, Copy *copy)
 {
-        int r = transfer_copy(c->target->transfer, stream, MIN(stream->bytes, DISK_ENDLESS - 1), copy, c->err);
+        int r = TRY(transfer_copy(c->target->transfer, stream, MIN(stream->bytes, DISK_ENDLESS - 1), copy, c->err));
 
-        return r >= 0 && stream->received < stream->bytes
+        return stream->received < stream->bytes
                        ? error_set(c->err, -EPIPE, MSG(STREAM_ENDED_TOO_EARLY, "the stream ended too early"))
                        : r;
 }

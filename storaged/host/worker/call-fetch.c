@@ -157,6 +157,9 @@ int call_query_url(Call *c)
 {
         struct storaged_proc proc = { .size = sizeof(proc), .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = json_add_bool01(c->args, "query", true) < 0 ? -ENOMEM : run_fetch(c, proc, &result);
+        int r;
+
+        JSON_SET(c->args, J_BOOL01("query", true));
+        r = run_fetch(c, proc, &result);
         return call_reply_output(c, r, &result, "query the URL");
 }

@@ -177,9 +177,9 @@ static int receive(Partial *p, uint64_t size)
         const struct storaged_host *host = p->call->target->host;
         AUTO(freep) char *block = malloc(BLOCK_BYTES);
         UploadSource source = { .fd = p->call->fd };
-        int r = block ? 0 : -ENOMEM;
+        int r = TRY(block ? 0 : -ENOMEM);
 
-        while (r >= 0) {
+        for (;;) {
                 int n = upload_source_read(&source, block, BLOCK_BYTES - p->bytes % BLOCK_BYTES);
 
                 if (n == 0)
@@ -187,7 +187,7 @@ static int receive(Partial *p, uint64_t size)
                 if (n == -ECONNABORTED || host->progress(host->handle, p->bytes, size) != 0)
                         return error_set(p->call->err, -ECANCELED, PUBLIC_MSG(TASK_STOPPED, "received interrupt"));
                 if (n > 0)
-                        r = store(p, block, (size_t) n, size);
+                        r = TRY(store(p, block, (size_t) n, size));
         }
         return r;
 }
@@ -215,10 +215,9 @@ int call_partial_rest(Call *c)
         r = partial_reserve(&p, size, c->err);
         if (r < 0 && p.bytes == 0)
                 partial_discard(&p);
-        if (r >= 0)
-                r = cut(&p, offset);
         if (r < 0)
                 return r;
+        TRY(cut(&p, offset));
         r = receive(&p, size);
         if (r >= 0)
                 return finish(&p, size);

@@ -7,9 +7,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/vec.h"
 #include "host/worker/call.h"
+#include "wire/json-literal.h"
 
 void call_close_secrets(SecretFiles *files)
 {
@@ -27,9 +29,9 @@ static int place_secret(Call *c, json_object *to, const char *key, const char *t
         /* The path avoids /proc/self, because programs that the plugin runs read the secret, too. */
         (void) snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int) getpid(), fd);
         if (r >= 0)
-                r = json_add_string(to, key, path);
+                JSON_SET(to, J_STRING(key, path));
         if (r >= 0)
-                r = VEC_PUSH(files, fd);
+                VEC_APPEND(files, fd);
         if (r < 0)
                 return error_set(c->err, r, MSG(CANNOT_KEEP_MEMORY, "can't keep the %s in memory: %s"), key,
                                  strerror(-r));

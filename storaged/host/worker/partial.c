@@ -35,9 +35,8 @@ static int make_key(Partial *p, const char *role)
 static int take_lock(Partial *p)
 {
         struct flock lock = { .l_type = F_WRLCK, .l_start = strtol(p->key + strlen(p->key) - 7, NULL, 16), .l_len = 1 };
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/partial.lock", p->call->target->host->run_dir);
 
-        path = xasprintf("%s/partial.lock", p->call->target->host->run_dir);
         p->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (p->lock_fd >= 0 && fcntl(p->lock_fd, F_OFD_SETLK, &lock) == 0)
                 return 0;
@@ -74,9 +73,9 @@ int partial_step(Partial *p, enum storaged_partial_step step, struct storaged_er
 int partial_open(Partial *p, enum storaged_partial_step step)
 {
         struct stat st;
-        int r = partial_step(p, step, p->call->err);
+        int r = TRY(partial_step(p, step, p->call->err));
 
-        if (r < 0 || p->fd < 0)
+        if (p->fd < 0)
                 return r;
         if (fstat(p->fd, &st) < 0)
                 return -errno;

@@ -285,10 +285,8 @@ static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool 
 int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_disk *disk, struct storaged_error *err)
 {
         AUTO(disk_close) Disk source = DISK_INIT;
-        int r = disk ? disk_open_spec(&source, disk, false, err) : 0;
+        int r = TRY(disk ? disk_open_spec(&source, disk, false, err) : 0);
 
-        if (r < 0)
-                return r;
         if (s->bytes == STORAGED_SIZE_UNKNOWN)
                 s->bytes = source.size;
         if (t->is_local && (disk || s->origin))
@@ -342,8 +340,8 @@ int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error 
                                                "the stream ends within its first 8 bytes, which contain the size"),
                         s->storage);
         s->bytes = le64toh(bytes);
-        r = t->is_local && s->bytes == OFFER_MAGIC ? receive_offer(t, s, err) : 0;
-        if (r >= 0 && s->bytes > INT64_MAX)
+        r = TRY(t->is_local && s->bytes == OFFER_MAGIC ? receive_offer(t, s, err) : 0);
+        if (s->bytes > INT64_MAX)
                 return error_set(err, -EINVAL,
                                  "storage \"%s\": " MSG(STREAM_ANNOUNCES_SIZE_BYTES,
                                                         "the stream announces a size of %" PRIu64

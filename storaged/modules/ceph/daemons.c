@@ -12,9 +12,10 @@
 #include "modules/ceph/ceph.h"
 #include "wire/json-rows.h"
 
-static int add_once(StrList *names, const char *name)
+static void add_once(StrList *names, const char *name)
 {
-        return strlist_has(names, name) ? 0 : strlist_adds(names, name);
+        if (!strlist_has(names, name))
+                strlist_append(names, name);
 }
 
 /* Returns whether Ceph's host name refers to the node. Ceph may use the fully qualified name. */
@@ -26,10 +27,10 @@ static bool is_node(const char *host, const char *node)
 }
 
 /* Appends the node's daemons of one kind. `hosts` is {HOST: [ID, …]}. */
-static int add_of_kind(const char *kind, json_object *hosts, const char *node, StrList *ret)
+static void add_of_kind(const char *kind, json_object *hosts, const char *node, StrList *ret)
 {
         if (!json_object_is_type(hosts, json_type_object))
-                return 0;
+                return;
         json_object_object_foreach (hosts, host, ids) {
                 if (!is_node(host, node))
                         continue;
@@ -37,11 +38,9 @@ static int add_of_kind(const char *kind, json_object *hosts, const char *node, S
                         char name[256];
 
                         (void) snprintf(name, sizeof(name), "%s.%s", kind, json_object_get_string(id));
-                        if (add_once(ret, name) < 0)
-                                return -ENOMEM;
+                        add_once(ret, name);
                 }
         }
-        return 0;
 }
 
 int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct storaged_error *err)
@@ -58,8 +57,7 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
         TRY(ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err));
         TRY(job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err));
         for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
-                if (add_of_kind(kinds[i], json_get(answer, kinds[i]), c->node, ret) < 0)
-                        return error_oom(err);
+                add_of_kind(kinds[i], json_get(answer, kinds[i]), c->node, ret);
         return 0;
 }
 
@@ -70,15 +68,14 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
 int ceph_daemons_find_installed(const char *root, StrList *ret)
 {
         AUTO(globfree) glob_t found = { 0 };
-        AUTO(freep) char *pattern = NULL;
-
-        pattern = xasprintf(
+        AUTO(freep)
+        char *pattern = xasprintf(
                 "%s/var/lib/ceph/{{mon,mgr,mds,osd}/*,*-*-*-*-*/{mon,mgr,mds,osd,rgw,nfs,iscsi,nvmeof,*-mirror}.*}",
                 root);
+
         if (glob(pattern, GLOB_BRACE, NULL, &found) == GLOB_NOSPACE)
                 return -ENOMEM;
         for (size_t i = 0; i < found.gl_pathc; i++)
-                if (add_once(ret, found.gl_pathv[i]) < 0)
-                        return -ENOMEM;
+                add_once(ret, found.gl_pathv[i]);
         return 0;
 }

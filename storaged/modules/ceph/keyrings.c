@@ -35,10 +35,8 @@ static int provide_each(Core *c, void *data, struct storaged_error *err)
         Round *round = data;
 
         VEC_EACH (login, &round->logins) {
-                int r = pve_ceph_provide_keyrings(&c->paths, login, round->action, &round->fence, err);
+                int r = TRY(pve_ceph_provide_keyrings(&c->paths, login, round->action, &round->fence, err));
 
-                if (r < 0)
-                        return r;
                 round->has_found_any |= r > 0;
         }
         return 0;

@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/config-backup/rules.h"
+#include "wire/json-literal.h"
 #include "wire/tar.h"
 
 #define LIST_TIMEOUT_S 60
@@ -114,8 +115,9 @@ static int add_file(Job *j, Packing *p, const char *file, struct storaged_error 
         if (!text)
                 return r;
         tar_add(&p->plain, file, text, len, backup_get_mode(file), (uint64_t) time(NULL));
-        return backup_get_rule(file).is_guest && json_add_int(p->guests, strrchr(file, '/'), 1) < 0 ? error_oom(err)
-                                                                                                    : 0;
+        if (backup_get_rule(file).is_guest)
+                JSON_SET(p->guests, J_INT(strrchr(file, '/'), 1));
+        return 0;
 }
 
 /*
@@ -135,7 +137,7 @@ static int add_files(Job *j, Packing *p, bool is_first, struct storaged_error *e
 
                 if (is_first ? rule.is_saved : rule.is_guest && !json_get(p->guests, strrchr(file, '/'))) {
                         has_found = true;
-                        r = add_file(j, p, file, err);
+                        TRY(add_file(j, p, file, err));
                 }
         }
         if (r < 0)
@@ -145,7 +147,7 @@ static int add_files(Job *j, Packing *p, bool is_first, struct storaged_error *e
 
 int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
 {
-        AUTO(packing_deinit) Packing p = { .packed = ret, .guests = json_object_new_object() };
+        AUTO(packing_deinit) Packing p = { .packed = ret, .guests = json_empty_object() };
         int r = 1;
 
         /*
@@ -155,6 +157,6 @@ int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
         for (unsigned round = 0; r > 0 && round < ROUNDS_MAX; round++)
                 r = add_files(j, &p, round == 0, err);
         if (r >= 0)
-                r = job_thread(j, "compressing the backup", compress_all, &p, err);
+                r = TRY(job_thread(j, "compressing the backup", compress_all, &p, err));
         return r >= 0 && (p.plain.len > BACKUP_PLAIN_MAX || ret->len > BACKUP_PACKED_MAX) ? refuse_size(j, err) : r;
 }

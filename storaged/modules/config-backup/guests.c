@@ -177,8 +177,8 @@ int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMe
         if (*now->unknown)
                 strbuf_addf(&ret->unknown, "it may be running elsewhere (%s): repeat the restore, or use --only nodes",
                             now->unknown);
-        r = job_in_io_thread(j, flag_shared_disks, &search, err);
-        if (r < 0 || restore_find_conflict(&then, &now->inventory, &now->places, ret))
+        r = TRY(job_in_io_thread(j, flag_shared_disks, &search, err));
+        if (restore_find_conflict(&then, &now->inventory, &now->places, ret))
                 return r;
         return job_in_io_thread(j, find_move_state, &search, err);
 }

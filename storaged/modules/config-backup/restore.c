@@ -191,13 +191,12 @@ static int scan_present_files(Job *j, Restore *x, struct storaged_error *err)
         x->adds_guests = false;
         strlist_deinit(&x->redefined);
         strlist_deinit(&x->pruned);
-        x->guests = json_object_new_object();
-        x->rows = json_object_new_array();
+        x->guests = json_empty_object();
+        x->rows = json_array();
         x->has_storages = strlist_has(&files, BACKUP_STORAGES);
         for (size_t i = 0; r >= 0 && i < files.n; i++)
-                if (backup_get_rule(files.items[i]).is_guest &&
-                    json_add_int(x->guests, strrchr(files.items[i], '/'), 1) < 0)
-                        r = error_oom(err);
+                if (backup_get_rule(files.items[i]).is_guest)
+                        JSON_SET(x->guests, J_INT(strrchr(files.items[i], '/'), 1));
         if (r < 0)
                 return r;
         return job_in_io_thread(j, load_removed, &x->removed, err);
@@ -294,10 +293,9 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        int r = lost->n > 0 ? job_inventory(j, &query, &guests, err) : 0;
 
-        if (r < 0)
-                return r;
+        if (lost->n > 0)
+                TRY(job_inventory(j, &query, &guests, err));
         VEC_EACH (loss, lost)
                 INVENTORY_EACH (g, &guests)
                         GUEST_EACH_DISK_REF (n, g)
@@ -494,8 +492,8 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
                 TRY(explain_skipped_guest(j, x, m, &objection, err));
         if (objection.len > 0)
                 return note(x, m->name, RESTORE_SKIP, objection.data);
-        if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
-                return error_oom(err);
+        if (rule.is_guest)
+                JSON_SET(x->guests, J_INT(base, 1));
         x->adds_guests |= rule.is_guest;
         if (str_eq(m->name, BACKUP_STORAGES))
                 TRY(check_storages(j, x, &content, !lock, err));
@@ -573,17 +571,16 @@ static int save_previous(Job *j, json_object *result, struct storaged_error *err
         AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
         AUTO(freep) char *dir = NULL, *path = NULL;
         char name[64];
-        int r = job_backup_pack(j, &packed, err);
+        int r = TRY(job_backup_pack(j, &packed, err));
 
-        if (r < 0)
-                return r;
         for (long long second = time(NULL); r >= 0; second++) {
                 (void) snprintf(name, sizeof(name), "before-restore-%lld", second);
                 r = record_exists(p, &archive_record_kind, name) ?: -ENOENT;
         }
         if (record_directory(p, &archive_record_kind, &dir) < 0 ||
-            record_path(p, &archive_record_kind, name, &path) < 0 || json_add_string(result, "previous", path) < 0)
+            record_path(p, &archive_record_kind, name, &path) < 0)
                 return error_oom(err);
+        JSON_SET(result, J_STRING("previous", path));
         r = fs_mkdir_p(dir, 0700);
         if (r == 0)
                 r = fs_write_atomic(path, packed.data, packed.len, 0600);
@@ -598,10 +595,10 @@ static int apply(Job *j, Restore *x, json_object *result, struct storaged_error 
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         unsigned n_wanted = x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE];
-        int r = x->n[RESTORE_REPLACE] > 0 ? save_previous(j, result, err) : 0;
+        int r;
 
-        if (r < 0)
-                return r;
+        if (x->n[RESTORE_REPLACE] > 0)
+                TRY(save_previous(j, result, err));
         job_undo(j);
         r = restore_all(j, x, true, &why);
         if (r < 0)
@@ -633,21 +630,23 @@ static int add_warning(const Restore *x, json_object *result)
                          "backups by it",
                          &text);
         TRY(strbuf_error(&text));
-        return json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
+        JSON_SET(result, J_STRING("warning", text.len > 0 ? text.data : NULL));
+        return 0;
 }
 
 static int run(Job *j, Restore *x, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *result = json_object_new_object();
+        AUTO_JSON *result = json_empty_object();
 
         TRY(job_thread(j, "unpacking the backup", unpack, x, err));
         TRY(check_only(x, err));
         TRY(restore_all(j, x, false, err));
         if (!x->spec.is_dry_run)
                 TRY(apply(j, x, result, err));
-        if (json_add_new(result, "files", TAKE(x->rows)) < 0 || add_warning(x, result) < 0 ||
-            json_add_uint(result, "unchanged", x->n[RESTORE_SAME]) < 0)
+        JSON_SET(result, J_VALUE("files", TAKE(x->rows)));
+        if (add_warning(x, result) < 0)
                 return error_oom(err);
+        JSON_SET(result, J_UINT("unchanged", x->n[RESTORE_SAME]));
         *ret = TAKE(result);
         return 0;
 }

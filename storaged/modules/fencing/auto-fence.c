@@ -51,8 +51,8 @@ static int read_status(Core *c, void *data, struct storaged_error *err)
         AUTO(freep) char *path = NULL, *text = NULL;
         size_t len = 0;
 
-        if (str_printf(&path, "%s/ha/manager_status", c->paths.cluster) < 0)
-                return error_oom(err);
+        (void) err;
+        path = xasprintf("%s/ha/manager_status", c->paths.cluster);
         if (fs_read_file(path, RECORD_SIZE_MAX, &text, &len) >= 0)
                 (void) json_parse(text, len, data); /* without a readable status, no node is fenced */
         return 0;
@@ -238,12 +238,11 @@ int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struc
 {
         AUTO(strlist_deinit) StrList able = STRLIST_INIT;
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r = job_fencing_state_load(j, &fencing_state, err);
+        int r;
 
-        if (r >= 0 && is_gone_unfenced(job_get_core(j), &fencing_state, node))
-                r = job_fencing_list_able(j, node, storages, &able, NULL, err);
-        if (r < 0)
-                return r;
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        if (is_gone_unfenced(job_get_core(j), &fencing_state, node))
+                TRY(job_fencing_list_able(j, node, storages, &able, NULL, err));
         if (able.n == 0)
                 return 0;
         r = is_silent(j, &fencing_state, node, err);

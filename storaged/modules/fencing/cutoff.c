@@ -99,7 +99,7 @@ static bool uses_keys(const Cutoff *x)
 static int act(const Cutoff *x, const char *node, const char *action, json_object *params, json_object **ret,
                struct storaged_error *err)
 {
-        AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
+        AUTO_JSON *all = params ? json_object_get(params) : json_empty_object();
         char key[FENCING_STATE_KEY_SIZE];
 
         /*
@@ -108,8 +108,7 @@ static int act(const Cutoff *x, const char *node, const char *action, json_objec
          */
         if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")))
                 TRY(cluster_lock_check(x->fencing_state->lock, err));
-        if (json_add_string(all, "key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(all, J_STRING("key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)));
         return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);
 }
 
@@ -142,7 +141,10 @@ static int add_list(json_object *to, const char *key, const StrList *list)
 {
         AUTO(freep) char *text = strlist_join(list, ",");
 
-        return text ? json_add_string(to, key, text) : -ENOMEM;
+        if (!text)
+                return -ENOMEM;
+        JSON_SET(to, J_STRING(key, text));
+        return 0;
 }
 
 /* Returns the addresses of the node that is to be fenced. In a dry run, the record of fences may lack the node. */
@@ -195,9 +197,10 @@ static int add_keys(const Cutoff *x, json_object *to)
                 if (is_user(x, node))
                         strbuf_addf(&needed, "%s=%s,", node, key[0] ? key : "0");
         }
-        if (strbuf_error(&all) < 0 || strbuf_error(&needed) < 0 || json_add_string(to, "other-keys", all.data) < 0)
+        if (strbuf_error(&all) < 0 || strbuf_error(&needed) < 0)
                 return -ENOMEM;
-        return json_add_string(to, "needed-keys", needed.data);
+        JSON_SET(to, J_STRING("other-keys", all.data), J_STRING("needed-keys", needed.data));
+        return 0;
 }
 
 static int make_params(const Cutoff *x, json_object **ret, struct storaged_error *err)
@@ -267,7 +270,7 @@ static bool was_confirmed(json_object *row)
 static int save_row(const Cutoff *x, const CutoffProof *fence, const char *failure, json_object *params,
                     struct storaged_error *err)
 {
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         const char *method = fence ? fence->method : NULL, *proof = fence ? fence->text : failure;
         json_object *old = get_row(x);
         char shown[STORAGED_ERROR_TEXT];
@@ -280,9 +283,9 @@ static int save_row(const Cutoff *x, const CutoffProof *fence, const char *failu
         else
                 JSON_SET(row, J_IF(params && was_confirmed(old), J_BOOL01("lapsed", true)),
                          J_IF(may_offer(x, "fence"), J_COPY("added", old)));
-        if ((params && json_add(row, "params", json_object_get(params)) < 0) ||
-            json_add(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (params)
+                json_set_or_null(row, "params", json_object_get(params));
+        JSON_SET(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), J_VALUE(x->storage, TAKE(row)));
         return job_fencing_state_save(x->job, x->fencing_state, err);
 }
 
@@ -390,12 +393,10 @@ int cutoff_is_refused(const Cutoff *x)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         CutoffProof trial;
-        int r = fencing_state_is_online(job_get_core(x->job), x->node)
-                        ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
-                        : -EHOSTDOWN;
+        int r = TRY(fencing_state_is_online(job_get_core(x->job), x->node)
+                            ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
+                            : -EHOSTDOWN);
 
-        if (r < 0)
-                return r;
         return r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
 }
 
@@ -625,10 +626,9 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
              */
             fenced_has(x->fencing_state->fenced, x->node))
                 return prove_read_only(x, ret, err);
-        if (r >= 0)
-                r = pass("cutoff.fenced", err);
         if (r < 0)
                 return r;
+        TRY(pass("cutoff.fenced", err));
         take_proof(answer, ret);
         TRY(check_identity(x, answer, err));
         return try_both_sides(x, ret, err);
@@ -668,13 +668,13 @@ static bool may_tell_dlm(const Cutoff *x, const char *groups)
 {
         for (size_t i = 0; i < x->fencing_state->nodes.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                AUTO_JSON *params = json_object_new_object();
+                AUTO_JSON *params = json_empty_object();
                 const char *node = x->fencing_state->nodes.items[i];
 
                 if (str_eq(node, x->node) || !fencing_state_is_online(job_get_core(x->job), node))
                         continue;
-                if (json_add_text(params, "groups", groups) < 0 ||
-                    act(x, node, "fence-lockspaces", params, NULL, &why) < 0) {
+                JSON_SET(params, J_TEXT("groups", groups));
+                if (act(x, node, "fence-lockspaces", params, NULL, &why) < 0) {
                         job_log(x->job, "%s: DLM is not told, because of node %s: %s", x->storage, node, why.text);
                         return false;
                 }
@@ -696,10 +696,8 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
         if (id[0] && offers_group_step(x, "fence-lockspaces") && !may_tell_dlm(x, groups))
                 id[0] = '\0';
         TRY(make_params(x, &params, err));
-        if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
-            json_add_string(params, "host-id", json_object_get_string(json_get(x->fencing_state->host_ids, x->node))) <
-                    0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(params, J_TEXT("node-id", id), J_TEXT("groups", groups),
+                 J_STRING("host-id", json_object_get_string(json_get(x->fencing_state->host_ids, x->node))));
         r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
         if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
                 return 0; /* the plugin on the acting node has no locks to release */
@@ -789,8 +787,7 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
 
         if (!json_object_is_type(params, json_type_object))
                 return 0;
-        if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
-                return error_oom(err);
+        JSON_SET(params, J_STRING("last", is_last(x) ? "1" : "0"));
         r = act(x, pick_agent(x), "unfence", params, &answer, &why);
         /*
          * There is nothing to undo if the storage's type can't fence. An interrupted attempt leaves parameters in the
@@ -827,8 +824,7 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
         AUTO_JSON *params = NULL;
 
         TRY(make_params(x, &params, err));
-        if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(params, J_STRING("last", is_last(x) ? "1" : "0"));
         if (uses_keys(x))
                 TRY(register_others(x, err)); /* fails if the reservation excludes this partition of the cluster */
         return act(x, pick_agent(x), "unfence", params, NULL, err);
@@ -846,9 +842,7 @@ int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
 
         if (!uses_keys(&x) || !find_storage(&x)->is_shared || !membership_is_cluster(job_get_core(j)->members))
                 return 0;
-        r = job_fencing_state_lock(j, &fencing_state, err);
-        if (r < 0)
-                return r;
+        r = TRY(job_fencing_state_lock(j, &fencing_state, err));
         if (register_others(&x, &why) < 0)
                 job_log(j, "warning: storage '%s' can't fence a node: %s", storage, why.text);
         json_object_object_foreach (fencing_state.fenced, node, entry) {
@@ -879,10 +873,9 @@ int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned f
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r;
+        int r = TRY(job_fencing_state_lock(j, &fencing_state, err));
 
-        r = job_fencing_state_lock(j, &fencing_state, err);
-        if (r < 0 || fenced_has(fencing_state.fenced, node) || !fenced_get_row(fencing_state.fenced, node, storage))
+        if (fenced_has(fencing_state.fenced, node) || !fenced_get_row(fencing_state.fenced, node, storage))
                 return r;
         TRY(cutoff_revert(&(Cutoff) { j, &fencing_state, node, storage, 0 }, err));
         if (json_object_object_length(json_get(json_get(fencing_state.fenced, node), "storages")) == 0)

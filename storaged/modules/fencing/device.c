@@ -157,13 +157,13 @@ int device_check(json_object *device, struct storaged_error *err)
 
 /* --- parsing and editing fence-devices.cfg */
 
-static int add_section(json_object *devices, const Section *s)
+static void add_section(json_object *devices, const Section *s)
 {
-        AUTO_JSON *device = json_object_new_object();
+        AUTO_JSON *device = json_empty_object();
 
         for (const SectionPair *p = s->pairs; p < s->pairs + s->n_pairs; p++)
                 JSON_SET(device, J_STRING(p->key, p->value_len == strlen(p->value) ? p->value : ""));
-        return json_add_new(devices, s->id, TAKE(device));
+        JSON_SET(devices, J_VALUE(s->id, TAKE(device)));
 }
 
 int devices_list_ignored(const char *text, size_t len, IgnoredLines *ret)
@@ -212,7 +212,7 @@ int devices_parse(const char *text, size_t len, json_object **ret)
                 const Section *s = &e.file.sections[i];
 
                 if (str_eq(s->type, SECTION_TYPE) && !json_get(devices, s->id))
-                        TRY(add_section(devices, s));
+                        add_section(devices, s);
         }
         *ret = TAKE(devices);
         return 0;
@@ -359,24 +359,23 @@ bool device_has_secret_in(json_object *device, const char *text)
 json_object *device_to_json(const char *node, json_object *device)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO_JSON *o = json_object_new_object();
-        int r = json_add_string(o, "node", node);
+        AUTO_JSON *o = JSON_OBJECT(J_STRING("node", node));
 
-        for (const Property *p = properties; r >= 0 && p < properties + ELEMENTSOF(properties); p++) {
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++) {
                 const char *value = json_get_string(device, p->name);
                 char key[32];
 
                 (void) snprintf(key, sizeof(key), "has-%s", p->name);
                 if (p->kind == VALUE_SECRET)
-                        r = json_add_bool01(o, key, value);
+                        JSON_SET(o, J_BOOL01(key, value));
                 else if (!value || judge_value(p->kind, value))
                         continue;
                 else if (p->kind == VALUE_NUMBER || p->kind == VALUE_FLAG)
-                        r = json_add_uint(o, p->name, strtoull(value, NULL, 10));
+                        JSON_SET(o, J_UINT(p->name, strtoull(value, NULL, 10)));
                 else
-                        r = json_add_string(o, p->name, value);
+                        JSON_SET(o, J_STRING(p->name, value));
         }
-        if (r >= 0 && device_check(device, &why) < 0)
-                r = json_add_string(o, "error", why.text);
-        return r < 0 ? NULL : TAKE(o);
+        if (device_check(device, &why) < 0)
+                JSON_SET(o, J_STRING("error", why.text));
+        return TAKE(o);
 }

@@ -8,6 +8,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "modules/fencing/power.h"
+#include "wire/json-literal.h"
 
 static const char *get_value(const Request *r, const Param *p)
 {
@@ -27,11 +28,11 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
                         return error_set_param(err, -EINVAL, "delete",
                                                MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                deleted.items[i]);
-                n = json_add(pairs, deleted.items[i], NULL);
+                json_set_or_null(pairs, deleted.items[i], NULL);
         }
         for (const Param *p = r->params.items; n >= 0 && p < r->params.items + r->params.n; p++)
                 if (!str_eq(p->name, "member") && !str_eq(p->name, "delete"))
-                        n = json_add_string(pairs, p->name, get_value(r, p));
+                        JSON_SET(pairs, J_STRING(p->name, get_value(r, p)));
         return n < 0 ? error_oom(err) : 0;
 }
 
@@ -47,7 +48,7 @@ static int run_test(Job *j, Request *r, json_object **ret, struct storaged_error
 
 static int run_edit(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *pairs = json_object_new_object();
+        AUTO_JSON *pairs = json_empty_object();
 
         (void) ret;
         if (r->route->op == DEVICE_ADD && pve_is_host(r->core))

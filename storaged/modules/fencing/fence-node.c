@@ -58,7 +58,7 @@ static bool has_guest_on(const Inventory *configs, const char *storage)
  * Lists the storages to fence. That includes those that are disabled or no longer list the node, which may still have
  * their volumes open.
  */
-static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+static void list_storages(Job *j, const char *node, StrList *ret)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -80,18 +80,18 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
                         job_log(j, "%s: skipped, because no other node has it", s->id);
                 else if (!is_listed && is_known && !has_volume_on(&held, s->id))
                         job_log(j, "%s: skipped, because node %s does not have it", s->id, node);
-                else if (strlist_adds(ret, s->id) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                else
+                        strlist_append(ret, s->id);
         }
         if (ret->n == 0)
                 job_log(j, "node %s shares no storage with other nodes", node);
-        return 0;
 }
 
 int job_fence_node_list_storages(Job *j, json_object *fenced, const char *node, StrList *ret,
                                  struct storaged_error *err)
 {
-        TRY(list_storages(j, node, ret, err));
+        (void) err;
+        list_storages(j, node, ret);
         (void) fenced_limit_storages(fenced, node, ret);
         return 0;
 }
@@ -130,18 +130,18 @@ static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *
  */
 static int sweep(Job *j, Sweep *s, struct storaged_error *err)
 {
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < s->storages->n; i++) {
+        for (size_t i = 0; i < s->storages->n; i++) {
                 const char *id = s->storages->items[i];
                 const StorageConfig *config = config_find(job_get_core(j)->config, id);
                 const char *server = storage_get_traits(config)->cluster_id_length ? NULL : storage_get_server(config);
 
                 const char *place = storage_get_volume_group(config) ?: server;
 
-                r = strlist_adds(&s->places, place ?: id);
+                strlist_append(&s->places, place ?: id);
         }
-        r = r < 0 ? error_oom(err) : job_each(j, s->places.n, FENCING_STEPS_AT_ONCE, sweep_place, s, err);
+        r = job_each(j, s->places.n, FENCING_STEPS_AT_ONCE, sweep_place, s, err);
         strlist_deinit(&s->places);
         return r;
 }
@@ -180,8 +180,10 @@ static void release_locks(Job *j, FencingState *fencing_state, const char *node,
         for (size_t i = 0; i < storages->n; i++) {
                 const StorageConfig *s = config_find(job_get_core(j)->config, storages->items[i]);
 
-                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && strlist_adds(&types, s->type_name) >= 0)
-                        (void) strlist_adds(&groups, storage_get_volume_group(s));
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS)) {
+                        strlist_append(&types, s->type_name);
+                        strlist_append(&groups, storage_get_volume_group(s));
+                }
         }
         /* DLM takes no locks away from a member, so an online node has to give them up itself. */
         for (size_t i = 0; i < groups.n && fencing_state_is_online(job_get_core(j), node); i++) {
@@ -296,10 +298,8 @@ static int begin_fence(Job *j, FencingState *fencing_state, const char *node, co
         TRY(break_tie(j, fencing_state, err));
         TRY(check_not_shut_out(j, fencing_state, node, storages, err));
         TRY(cutoff_enter(fencing_state, node, "fencing", err));
-        if ((json_add_string(json_get(fencing_state->fenced, node), "by", c->node) < 0 ||
-             json_add_bool01(json_get(fencing_state->fenced, node), "automatic", is_automatic) < 0 ||
-             json_add_bool01(json_get(fencing_state->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(json_get(fencing_state->fenced, node), J_STRING("by", c->node), J_BOOL01("automatic", is_automatic),
+                 J_BOOL01("alone", !membership_is_majority(c->members)));
         if (is_automatic)
                 note_held_volumes(j, json_get(fencing_state->fenced, node), node);
         return job_fencing_state_save(j, fencing_state, err);
@@ -319,18 +319,18 @@ static void cut_off_storage(const Cutoff *x, const char *groups)
          * Mark the storage as not fenced. The flag may already be set, if the fence worked and only saving the result
          * failed.
          */
-        (void) json_add_bool01(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "fenced", false);
+        json_object *row = fenced_get_row(x->fencing_state->fenced, x->node, x->storage);
+        if (row)
+                JSON_SET(row, J_BOOL01("fenced", false));
         job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
 }
 
-static int filter_proven(const FencingState *fencing_state, const char *node, const StrList *storages, bool is_proven,
-                         StrList *ret, struct storaged_error *err)
+static void filter_proven(const FencingState *fencing_state, const char *node, const StrList *storages, bool is_proven,
+                          StrList *ret)
 {
         for (size_t i = 0; i < storages->n; i++)
-                if (fenced_is_proven(fencing_state->fenced, node, storages->items[i]) == is_proven &&
-                    strlist_adds(ret, storages->items[i]) < 0)
-                        return error_oom(err);
-        return 0;
+                if (fenced_is_proven(fencing_state->fenced, node, storages->items[i]) == is_proven)
+                        strlist_append(ret, storages->items[i]);
 }
 
 enum fence_kind {
@@ -362,7 +362,7 @@ static int fail_incomplete(Job *j, const FencingState *fencing_state, const char
         const Core *c = job_get_core(j);
         const bool has_majority = membership_is_majority(c->members) && !membership_get_split_option(c->members);
 
-        TRY(filter_proven(fencing_state, node, storages, false, &open, err));
+        filter_proven(fencing_state, node, storages, false, &open);
         AUTO(freep) char *names = strlist_join(&open, ", ");
         alloc_check(names);
         return error_set(err, -EBUSY,
@@ -382,7 +382,7 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
 
         if (kind == FENCE_KIND_NEW)
                 forget_history(json_get(fencing_state->fenced, node));
-        TRY(list_storages(j, node, &storages, err));
+        list_storages(j, node, &storages);
         is_limited = fenced_limit_storages(fencing_state->fenced, node, &storages);
         if (str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
@@ -392,11 +392,11 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
                 if (!strlist_has(&storages, *storage))
                         strlist_append(&storages, *storage);
         if (kind == FENCE_KIND_RETRY)
-                TRY(filter_proven(fencing_state, node, &storages, false, &open, err));
+                filter_proven(fencing_state, node, &storages, false, &open);
         if (!is_retry)
                 TRY(begin_fence(j, fencing_state, node, &storages, kind == FENCE_KIND_AUTOMATIC, err));
         TRY(sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err));
-        TRY(filter_proven(fencing_state, node, &storages, true, &done, err));
+        filter_proven(fencing_state, node, &storages, true, &done);
         release_locks(j, fencing_state, node, &done);
         break_locks(j, node, &done, !is_limited && done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
@@ -445,10 +445,10 @@ static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, 
 {
         json_object *record = json_get(fencing_state->records, node);
 
-        json_object_object_foreach (json_get(json_get(fencing_state->fenced, node), "storages"), id, row)
-                if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
-                    json_add_string(row, "proof", MSG(BEING_UNFENCED, "being unfenced")) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        json_object_object_foreach (json_get(json_get(fencing_state->fenced, node), "storages"), id, row) {
+                strlist_append(ret, id);
+                JSON_SET(row, J_BOOL01("fenced", false), J_STRING("proof", MSG(BEING_UNFENCED, "being unfenced")));
+        }
         if (!str_eq(node, job_get_core(j)->node))
                 TRY(check_not_shut_out(j, fencing_state, node, ret, err));
         if (fencing_state_has_watchdog(fencing_state, node) && !fencing_state_is_online(job_get_core(j), node)) {
@@ -640,7 +640,7 @@ static int run_while_alone(Job *j, FencingState *fencing_state, const FenceReque
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        TRY(list_storages(j, f->node, &storages, err));
+        list_storages(j, f->node, &storages);
         if (is_shut_out(j, fencing_state, f->node, &storages, &why))
                 return run_while_fenced(j, fencing_state, f, err);
         job_log(j, "no storage is known to refuse node %s; nothing was changed", f->node);

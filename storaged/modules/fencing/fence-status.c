@@ -27,33 +27,31 @@
 
 /* --- building the reply of GET /cluster/fence */
 
-static int add_rows(json_object *rows, json_object *to)
+static void add_rows(json_object *rows, json_object *to)
 {
         json_object_object_foreach (rows, id, row) {
                 json_object_object_del(row, "params");
                 json_object_object_del(row, "place");
                 json_object_object_del(row, "lapsed");
                 json_object_object_del(row, "added");
-                if (json_add_string(row, "storage", id) < 0 || json_push(to, json_object_get(row)) < 0)
-                        return -ENOMEM;
+                JSON_SET(row, J_STRING("storage", id));
+                json_array_append(to, json_object_get(row));
         }
-        return 0;
 }
 
-static int add_node(const FencingState *fencing_state, const char *node, json_object *to)
+static void add_node(const FencingState *fencing_state, const char *node, json_object *to)
 {
         AUTO_JSON *rows = json_array();
         json_object *entry = json_get(fencing_state->fenced, node);
 
         if (entry)
-                TRY(add_rows(json_get(entry, "storages"), rows));
+                add_rows(json_get(entry, "storages"), rows);
         json_array_append(to,
                           JSON_OBJECT(J_STRING("node", node),
                                       J_STRING("state", entry ? json_get_string(entry, "state") : "unfenced"),
                                       J_STRING("addresses", fencing_state_get_text(fencing_state, node, "addresses")),
                                       J_BOOL01("watchdog", fencing_state_has_watchdog(fencing_state, node)),
                                       J_VALUE("storages", TAKE(rows))));
-        return 0;
 }
 
 int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
@@ -63,11 +61,10 @@ int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
 
         TRY(job_fencing_state_load(j, &fencing_state, err));
         VEC_EACH (member, &fencing_state.nodes)
-                if (add_node(&fencing_state, *member, nodes) < 0)
-                        return error_oom(err);
+                add_node(&fencing_state, *member, nodes);
         json_object_object_foreach (fencing_state.fenced, node, entry)
-                if (entry && !strlist_has(&fencing_state.nodes, node) && add_node(&fencing_state, node, nodes) < 0)
-                        return error_oom(err);
+                if (entry && !strlist_has(&fencing_state.nodes, node))
+                        add_node(&fencing_state, node, nodes);
         *ret = JSON_OBJECT(J_STRING("mode", fencing_state.options.is_automatic ? "auto" : "manual"),
                            J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)));
         return 0;

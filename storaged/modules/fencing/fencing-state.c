@@ -97,14 +97,15 @@ static int load_options(const Paths *p, FencingOptions *o)
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO_JSON *lines = NULL;
         size_t len = 0;
-        int r = str_printf(&path, "%s/cluster.cfg", p->cluster);
+        int r;
+
+        path = xasprintf("%s/cluster.cfg", p->cluster);
 
         *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
-        if (r >= 0)
-                r = file_cache_read(path, OPTIONS_MAX, &text, &len);
+        r = file_cache_read(path, OPTIONS_MAX, &text, &len);
         (void) oversize_note("cluster.cfg", r, OPTIONS_MAX, NULL);
         if (r >= 0 || r == -ENOENT)
-                r = datacenter_parse(text ?: "", len, &options_format, &lines, &ignored);
+                r = TRY(datacenter_parse(text ?: "", len, &options_format, &lines, &ignored));
         if (r < 0)
                 return r;
         ignored_report("cluster.cfg", &ignored);
@@ -149,14 +150,16 @@ const BackgroundTask fencing_options_background_task = { .wake_on = WAKE_ON_STAR
  */
 static int load_records(const Paths *p, FencingState *r)
 {
-        r->records = json_object_new_object();
+        r->records = json_empty_object();
         for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
                 const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
                 json_object *record = NULL;
                 int e = record_load(p, &fence_node_record_kind, node, &record, NULL);
 
-                if (record)
-                        e = json_add(r->records, node, record);
+                if (record) {
+                        json_set_or_null(r->records, node, record);
+                        e = 0;
+                }
                 if (e < 0)
                         return e;
         }
@@ -168,10 +171,8 @@ static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(freep) char *nodes = NULL;
-        int e = record_load(&c->paths, &host_ids_record_kind, NULL, &r->host_ids, err);
+        int e = TRY(record_load(&c->paths, &host_ids_record_kind, NULL, &r->host_ids, err));
 
-        if (e < 0)
-                return e;
         if (!r->is_cluster) {
                 nodes = xasprintf("%s/nodes", c->paths.cluster);
                 e = fs_list_dir(nodes, &r->nodes);
@@ -250,11 +251,9 @@ void fencing_state_deinit(FencingState *r)
 
 int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error *err)
 {
-        AUTO_JSON *file = json_object_new_object();
+        AUTO_JSON *file =
+                JSON_OBJECT(J_INT("version", fenced_record_kind.version), J_VALUE("nodes", json_object_get(r->fenced)));
 
-        JSON_SET(file, J_INT("version", fenced_record_kind.version));
-        if (json_add(file, "nodes", json_object_get(r->fenced)) < 0)
-                return error_oom(err);
         return job_record_write(j, &fenced_record_kind, NULL, file, r->lock, err);
 }
 
@@ -318,11 +317,10 @@ bool fencing_state_is_online(const Core *c, const char *node)
 static int list_addresses(StrList *ret)
 {
         struct ifaddrs *all = NULL;
-        int r = 0;
 
         if (getifaddrs(&all) < 0)
                 return -errno;
-        for (const struct ifaddrs *a = all; r >= 0 && a; a = a->ifa_next) {
+        for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
                 int family = a->ifa_addr ? a->ifa_addr->sa_family : AF_UNSPEC;
                 socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
                 char ip[INET6_ADDRSTRLEN + IF_NAMESIZE];
@@ -332,11 +330,11 @@ static int list_addresses(StrList *ret)
                         continue;
                 const bool is_local_only = str_skip(ip, "127.") || str_eq(ip, "::1") || strchr(ip, '%');
                 if (!is_local_only && !strlist_has(ret, ip))
-                        r = strlist_adds(ret, ip);
+                        strlist_append(ret, ip);
         }
         freeifaddrs(all);
         strlist_sort(ret);
-        return r;
+        return 0;
 }
 
 int fencing_state_make_record(bool has_watchdog, json_object **ret)

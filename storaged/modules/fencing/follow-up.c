@@ -20,16 +20,17 @@
 #include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define DIR_CLUSTER "/sys/kernel/config/dlm/cluster"
 
 /* --- restoring records of fences that were lost when a split cluster rejoined and kept the other side's files */
 
-int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped)
+void follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped)
 {
         if (!before)
-                return 0;
+                return;
         json_object_object_foreach (before, node, entry) {
                 bool was_made_alone =
                         json_get_int(entry, "alone", 0) == 1 && str_eq(json_get_string(entry, "by"), self);
@@ -37,11 +38,10 @@ int follow_up_find_dropped(const char *self, json_object *before, json_object *a
                 if (json_get(after, node) || !was_made_alone || str_eq(json_get_string(entry, "state"), "unfencing"))
                         continue;
                 if (!*dropped)
-                        *dropped = json_object_new_array();
-                if (json_add_string(entry, "node", node) < 0 || json_push(*dropped, json_object_get(entry)) < 0)
-                        return -ENOMEM;
+                        *dropped = json_array();
+                JSON_SET(entry, J_STRING("node", node));
+                json_array_append(*dropped, json_object_get(entry));
         }
-        return 0;
 }
 
 static bool is_confirmed(Job *j, json_object *entry)
@@ -60,15 +60,14 @@ int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const char *node = json_get_string(entry, "node");
-        int r = job_fencing_state_lock(j, &fencing_state, err);
+        int r = TRY(job_fencing_state_lock(j, &fencing_state, err));
 
-        if (r < 0 || json_get(fencing_state.fenced, node))
+        if (json_get(fencing_state.fenced, node))
                 return r;
         if (!is_confirmed(j, entry)) /* the node was unfenced meanwhile */
                 return job_check_stop(j, err);
         log_warning("the cluster had lost the record that node '%s' is fenced; it is being restored", node);
-        if (json_add(fencing_state.fenced, node, json_object_get(entry)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        json_set_or_null(fencing_state.fenced, node, json_object_get(entry));
         return job_fencing_state_save(j, &fencing_state, err);
 }
 
@@ -138,9 +137,9 @@ bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, co
  */
 bool dlm_wait_is_possible(const Core *c)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s" DIR_CLUSTER, c->paths.root);
 
-        return str_printf(&path, "%s" DIR_CLUSTER, c->paths.root) >= 0 && access(path, F_OK) == 0;
+        return access(path, F_OK) == 0;
 }
 
 /* Collects the facts about the node with this id. Returns the node's name, which the fencing state owns, or NULL. */
@@ -166,17 +165,16 @@ static const char *find_node(const Core *c, const FencingState *fencing_state, u
         return name;
 }
 
-static int list_groups(const Core *c, json_object *entry, StrList *ret_storages, StrList *ret_groups)
+static void list_groups(const Core *c, json_object *entry, StrList *ret_storages, StrList *ret_groups)
 {
         json_object_object_foreach (json_get(entry, "storages"), id, row) {
                 const StorageConfig *s = config_find(c->config, id);
 
                 if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && json_get_int(row, "fenced", 0) == 1) {
-                        TRY(strlist_adds(ret_storages, id));
-                        TRY(strlist_adds(ret_groups, storage_get_volume_group(s)));
+                        strlist_append(ret_storages, id);
+                        strlist_append(ret_groups, storage_get_volume_group(s));
                 }
         }
-        return 0;
 }
 
 static int report_to_dlm_by_groups(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
@@ -240,8 +238,8 @@ static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct sto
         const char *node = find_node(c, fencing_state, id, &facts);
         enum awaited_verdict verdict;
 
-        if (facts.state && list_groups(c, json_get(fencing_state->fenced, node), &storages, &groups) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (facts.state)
+                list_groups(c, json_get(fencing_state->fenced, node), &storages, &groups);
         facts.n_groups = groups.n;
         verdict = fencing_judge_awaited(&facts);
         if (verdict == AWAITED_WAIT)
@@ -258,13 +256,11 @@ int job_dlm_wait_end(Job *j, struct storaged_error *err)
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *ids = NULL;
         const Core *c = job_get_core(j);
-        int r = job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-awaited" }, &ids, err);
+        int r = TRY(job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-awaited" }, &ids, err));
         size_t n = json_count_rows(ids);
 
-        if (r >= 0 && n > 0)
-                r = job_fencing_state_load(j, &fencing_state, err);
-        if (r < 0)
-                return r;
+        if (n > 0)
+                r = TRY(job_fencing_state_load(j, &fencing_state, err));
         for (size_t i = 0; r != -ECANCELED && i < n && membership_is_quorate(c->members); i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 uint32_t id = (uint32_t) json_object_get_int64(json_get_row(ids, i));

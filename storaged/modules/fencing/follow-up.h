@@ -8,7 +8,7 @@
  * between the readings `before` and `after`. Appends their entries to the array *dropped, which is created if
  * necessary. Each entry gets the member "node".
  */
-int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
+void follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
 /* Puts a lost entry back into the record of fences, if a storage confirms that it still refuses the node. */
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 

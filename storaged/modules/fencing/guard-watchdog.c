@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/ha-state/rules/guard.h"
@@ -17,10 +18,10 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
         Core *c = job_get_core(j);
         AUTO(closep) int fd = -EBADF;
         AUTO_JSON *answer = NULL;
-        int r = timeout_s > 0 ? ha_guard_check_timeout(timeout_s, membership_get_stall_usec(c->members), err) : 0;
+        int r;
 
-        if (r < 0)
-                return r;
+        if (timeout_s > 0)
+                TRY(ha_guard_check_timeout(timeout_s, membership_get_stall_usec(c->members), err));
         if (fencing_get_fd_for_guard(c) >= 0 && (fd = fcntl(fencing_get_fd_for_guard(c), F_DUPFD_CLOEXEC, 3)) < 0)
                 return error_set(err, -errno,
                                  MSG(CANNOT_PASS_WATCHDOG_STORAGED, "can't pass the watchdog to storaged-guard: %m"));

@@ -115,8 +115,10 @@ static int break_idle(Core *c, void *data, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
                 r = cluster_lock_break_idle(c->paths.cluster, b->holder, names[i], IDLE_S);
-                if (r > 0)
-                        r = strlist_adds(&b->found, names[i]);
+                if (r > 0) {
+                        strlist_append(&b->found, names[i]);
+                        r = 0;
+                }
         }
         return r < 0 ? error_set(err, r, MSG(CANNOT_BREAK_CLUSTER_LOCKS, "can't break cluster locks: %s"),
                                  fs_strerror(r))

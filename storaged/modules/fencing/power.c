@@ -198,7 +198,7 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
 
 int job_power_describe(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *found = NULL, *rows = json_object_new_array();
+        AUTO_JSON *found = NULL, *rows = json_array();
 
         if (node)
                 TRY(read_device(j, node, &found, err));
@@ -206,13 +206,12 @@ int job_power_describe(Job *j, const char *node, json_object **ret, struct stora
                 TRY(read_devices(j, &found, err));
         if (node) {
                 *ret = device_to_json(node, found);
-                return *ret ? 0 : error_oom(err);
+                return 0;
         }
         json_object_object_foreach (found, name, device)
-                if (json_push(rows, device_to_json(name, device)) < 0)
-                        return error_oom(err);
+                json_array_append(rows, device_to_json(name, device));
         *ret = TAKE(rows);
-        return *ret ? 0 : error_oom(err);
+        return 0;
 }
 
 static int apply_edit(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
@@ -239,7 +238,7 @@ int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err)
  */
 int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *device = NULL, *o = json_object_new_object();
+        AUTO_JSON *device = NULL, *o = json_empty_object();
         Core *c = job_get_core(j);
         int r = read_device(j, node, &device, err);
         const Member *m;
@@ -283,9 +282,8 @@ static int check_one(Job *j, size_t i, void *data, struct storaged_error *err)
         const Checks *k = data;
         const char *node = k->nodes.items[i];
 
-        if (run_agent(j, json_get(k->devices, node), "monitor", &why) < 0 &&
-            json_add_string(k->failures, node, why.text) < 0)
-                return error_oom(err);
+        if (run_agent(j, json_get(k->devices, node), "monitor", &why) < 0)
+                JSON_SET(k->failures, J_STRING(node, why.text));
         return job_check_stop(j, err);
 }
 
@@ -295,7 +293,7 @@ static int check_one(Job *j, size_t i, void *data, struct storaged_error *err)
  */
 static int check_all(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(checks_deinit) Checks k = { .failures = json_object_new_object() };
+        AUTO(checks_deinit) Checks k = { .failures = json_empty_object() };
         Core *c = job_get_core(j);
 
         (void) data;

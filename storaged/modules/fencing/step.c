@@ -68,7 +68,7 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
 {
         const Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, step->storage);
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         StorageCall call = { .op = "act",
                              .args = args,
                              .fd = -1,
@@ -87,8 +87,8 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
                                  MSG(STORAGES_TYPE_CANNOT_FENCE_NODE, "storages of type %s can't fence a node"),
                                  s->type_name);
         JSON_SET(args, J_STRING("action", step->action));
-        if (step->params && json_add(args, "params", json_object_get(step->params)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (step->params)
+                json_set_or_null(args, "params", json_object_get(step->params));
         return job_worker(j, s->type, s, &call, ret, err);
 }
 

@@ -125,7 +125,7 @@ static void schedule_dlm_check(Fencing *f)
 static int act(Job *j, const Fencing *f, const char *storage, const char *action, bool is_admitted,
                struct storaged_error *err)
 {
-        AUTO_JSON *params = json_object_new_object();
+        AUTO_JSON *params = json_empty_object();
 
         JSON_SET(params, J_STRING("key", f->key), J_STRING("admitted", is_admitted ? "1" : "0"));
         return job_fencing_step(j, &(FencingStep) { f->core->node, storage, action, params }, NULL, err);
@@ -149,8 +149,8 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
          * Reload the record of fences under the cluster lock, which ensures that it is the majority's current version.
          * The earlier copy may date from before this node was fenced.
          */
-        r = job_fencing_state_lock(j, &current, err);
-        if (r < 0 || fencing_state_is_out(&current, f->core->node, storage))
+        r = TRY(job_fencing_state_lock(j, &current, err));
+        if (fencing_state_is_out(&current, f->core->node, storage))
                 return r;
         s = config_find(f->core->config, storage);
         if (!s || !membership_is_majority(f->core->members) ||
@@ -259,10 +259,9 @@ static int restore_dropped(Job *j, void *data, struct storaged_error *err)
         int r = 0;
 
         (void) data;
-        while (r >= 0 && json_count_rows(f->dropped) > 0) {
-                r = job_follow_up_restore(j, json_get_row(f->dropped, 0), err);
-                if (r >= 0)
-                        (void) json_object_array_del_idx(f->dropped, 0, 1);
+        while (json_count_rows(f->dropped) > 0) {
+                r = TRY(job_follow_up_restore(j, json_get_row(f->dropped, 0), err));
+                (void) json_object_array_del_idx(f->dropped, 0, 1);
         }
         return r;
 }
@@ -281,8 +280,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
                 fenced_has(fencing_state->fenced, c->node) ? "" : fencing_state_get_key(fencing_state, c, c->node, key),
                 err);
 
-        if (follow_up_find_dropped(c->node, f->fenced, fencing_state->fenced, &f->dropped) < 0)
-                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        follow_up_find_dropped(c->node, f->fenced, fencing_state->fenced, &f->dropped);
         if (json_count_rows(f->dropped) > 0)
                 background_task_schedule(f->core, &restore_background_task, 0);
         json_object_put(f->fenced);
@@ -298,7 +296,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
         if (!has_fences(f))
                 f->paths = uevents_free(f->paths);
         else if (r >= 0 && !f->paths)
-                r = uevents_new(&f->paths, c->event, on_uevent, f, err);
+                TRY(uevents_new(&f->paths, c->event, on_uevent, f, err));
         return r;
 }
 
@@ -423,9 +421,9 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
         size_t len = 0;
         int r;
 
-        if (str_printf(&options, "%s/cluster.cfg", c->paths.cluster) < 0 ||
-            str_printf(&members, "%s/.members", c->paths.cluster) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        (void) err;
+        options = xasprintf("%s/cluster.cfg", c->paths.cluster);
+        members = xasprintf("%s/.members", c->paths.cluster);
         r = fs_read_file(members, RECORD_SIZE_MAX, &text, &len);
         /*
          * Without the file .members, this is either a plain directory or an empty mount point. Only the plain directory
@@ -639,11 +637,11 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         Core *c = job_get_core(j);
-        int r = load_fencing_state(j, &fencing_state, err);
+        int r = TRY(load_fencing_state(j, &fencing_state, err));
 
         (void) data;
-        if (r < 0 || ha_is_used(c))
-                return r;
+        if (ha_is_used(c))
+                return 0;
         for (size_t i = 0;
              fencing_state.options.is_automatic && is_in_charge(c, &fencing_state) && i < fencing_state.nodes.n; i++) {
                 const char *node = fencing_state.nodes.items[i];

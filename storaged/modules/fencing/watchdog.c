@@ -7,9 +7,11 @@
 #include <linux/watchdog.h>
 #include <sys/ioctl.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/message.h"
+#include "base/try.h"
 #include "base/watchdog-timeout.h"
 #include "cluster/membership.h"
 #include "modules/fencing/idle-watchdog.h"
@@ -61,22 +63,21 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 
         if (w)
                 *w = (Watchdog) { .core = c,
-                                  .device = strdup(device),
+                                  .device = xstrdup(device),
                                   .fd = -EBADF,
                                   .timeout_s = timeout_s,
                                   .armed_usec = now,
                                   .files_usec = now };
-        if (!w || !w->device || str_printf(&path, "%s%s", c->paths.root, device) < 0)
+        if (!w || !w->device)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        path = xasprintf("%s%s", c->paths.root, device);
         w->fd = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
         if (w->fd < 0)
                 return error_set(
                         err, -errno,
                         MSG(CANNOT_OPEN_WATCHDOG, "can't open the watchdog %s: %m; name an unused one in cluster.cfg"),
                         path);
-        r = watchdog_timeout_set(w->fd, path, &timeout_s, err);
-        if (r < 0)
-                return r;
+        TRY(watchdog_timeout_set(w->fd, path, &timeout_s, err));
         /* Check the timeout that the driver has actually set, because it may have rounded the value up. */
         if (timeout_s > c->gone_after_s)
                 return error_set(err, -ERANGE,

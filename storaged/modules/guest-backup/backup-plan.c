@@ -232,8 +232,7 @@ int job_backup_plan_update(Job *j, BackupPlan *plan, struct storaged_error *err)
                         findings_compare_job(job_get_core(j), job, &guests);
         VEC_EACH (job, &next.jobs)
                 if (!job->error && job->is_enabled && !json_object_object_get_ex(listings, job->storage, NULL))
-                        alloc_check(json_add(listings, job->storage, list_newest(j, &next, &guests, job->storage)) >=
-                                    0);
+                        json_set_or_null(listings, job->storage, list_newest(j, &next, &guests, job->storage));
         TRY(job_check_stop(j, err));
         VEC_EACH (job, &next.jobs)
                 add_scheduled(job_get_core(j), job, &guests, json_get(listings, job->storage ?: ""), plan,

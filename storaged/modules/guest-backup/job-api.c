@@ -197,7 +197,7 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
                 if (request_get(r, *key))
                         return error_set_param(err, -EINVAL, "delete",
                                                MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"), *key);
-                alloc_check(json_add(pairs, *key, NULL) >= 0);
+                json_set_or_null(pairs, *key, NULL);
         }
         for (const ParamSpec *spec = r->route->params; spec && spec->name; spec++) {
                 const char *value = request_get(r, spec->name);
@@ -213,11 +213,11 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
                 JSON_SET(pairs, J_INT("chain", CHAIN_LENGTH_OF_NEW_JOB));
         /* As in Proxmox VE, each way to select guests replaces the other. */
         if (json_get(pairs, "vmid") && !json_get(pairs, "all"))
-                alloc_check(json_add(pairs, "all", NULL) >= 0);
+                json_set_or_null(pairs, "all", NULL);
         if (json_get(pairs, "vmid") && !json_get(pairs, "exclude"))
-                alloc_check(json_add(pairs, "exclude", NULL) >= 0);
+                json_set_or_null(pairs, "exclude", NULL);
         if (str_eq(json_get_string(pairs, "all"), "1") && !json_get(pairs, "vmid"))
-                alloc_check(json_add(pairs, "vmid", NULL) >= 0);
+                json_set_or_null(pairs, "vmid", NULL);
         return 0;
 }
 

@@ -290,44 +290,35 @@ static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
 int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Claim *c = data;
-        int r = c->refusal.code < 0 ? is_moving_under_guest(j, c, err) : ask_source(j, c, err);
+        int r = TRY(c->refusal.code < 0 ? is_moving_under_guest(j, c, err) : ask_source(j, c, err));
 
         (void) ret;
-        if (r < 0)
-                return r;
         if (r > 0)
                 return c->refusal.code < 0 ? 0 : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (c->options.reclaim && c->is_shared)
                 return acquire(j, c, err);
-        r = c->is_shared && c->refusal.code < 0 ? job_lapse_ask(j, c->volid, err) : 0;
-        if (r != 0) {
-                if (r < 0)
-                        return r;
+        r = TRY(c->is_shared && c->refusal.code < 0 ? job_lapse_ask(j, c->volid, err) : 0);
+        if (r != 0)
                 return claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
-        }
         *err = c->refusal;
         return err->code;
 }
 
 int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         AUTO(freep) VolumeRecords *records = NULL;
         const Claim *c = data;
-        int r = job_read_records(j, c->volid, &records, err);
 
+        TRY(job_read_records(j, c->volid, &records, err));
         (void) ret;
         /*
          * Acquire the volume first if necessary. A guest that was started before storaged managed its storage has no
          * lease yet.
          */
-        if (r >= 0 && (volume_get_place(records, c->core->node) != HELD_HERE || records->ticket.state != TICKET_NONE))
-                r = acquire(j, c, err);
-        if (r < 0)
-                return r;
-        if (json_add_string(args, "step", "prepare") < 0 || json_add_string(args, "target", c->peer) < 0 ||
-            json_add_uint(args, "life", TICKET_RENEWAL_S) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (volume_get_place(records, c->core->node) != HELD_HERE || records->ticket.state != TICKET_NONE)
+                TRY(acquire(j, c, err));
+        JSON_SET(args, J_STRING("step", "prepare"), J_STRING("target", c->peer), J_UINT("life", TICKET_RENEWAL_S));
         return claim_run(j, c, NULL, VOLUME_HANDOVER, args, err);
 }
 

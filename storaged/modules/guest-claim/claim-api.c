@@ -18,7 +18,7 @@
 static void claim(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         ClaimOptions options = { .kind = (enum claim_kind) r->route->op,
                                  .peer = request_get(r, "target"),
                                  .if_lapsed = params_get_bool(&r->params, "if-lapsed", false) };
@@ -29,8 +29,6 @@ static void claim(Request *r)
 
         if (!call.volname)
                 request_fail(r, -EINVAL, &err);
-        else if (!args)
-                request_fail(r, -ENOMEM, NULL);
         else
                 claim_call(r->core, &call, &options, request_on_reply, r);
 }

@@ -32,10 +32,8 @@ static int find_conflicts(Job *j, const Claim *c, const char *guest, StrList *re
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
         const DiskRef *own = NULL;
-        int r = job_inventory_of_configs(j, c->volid, &configs, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_inventory_of_configs(j, c->volid, &configs, err));
         INVENTORY_EACH (g, &configs)
                 if (str_eq(g->id, guest))
                         own = guest_find_disk_ref(g, c->volid);
@@ -56,7 +54,6 @@ static int check_conflicts(Job *j, const Claim *c, const StrList *conflicts, str
         const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory running = { 0 };
         const char *user = NULL;
-        int r = 0;
 
         /*
          * Check for tasks that are starting a guest before checking for running guests. In this order, a start that
@@ -66,9 +63,7 @@ static int check_conflicts(Job *j, const Claim *c, const StrList *conflicts, str
                 if (claim_is_starting(c, strtoull(*other, NULL, 10)))
                         user = *other;
         if (!user)
-                r = job_inventory_here(j, &query, &running, err);
-        if (r < 0)
-                return r;
+                TRY(job_inventory_here(j, &query, &running, err));
         VEC_EACH (other, conflicts)
                 if (is_running_on(&running, *other, c->volid))
                         user = *other;
@@ -94,5 +89,6 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
                 return 0;
         TRY(check_conflicts(j, c, &conflicts, err));
         /* Record this start now, so that the check for the next guest sees it as soon as that check gets the lock. */
-        return claim_note_activation(c) < 0 ? error_oom(err) : 0;
+        claim_note_activation(c);
+        return 0;
 }

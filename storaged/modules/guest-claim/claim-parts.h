@@ -72,8 +72,8 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
 
 /* --- tracking recent activations (claim-recent.c). "The caller" below is the process in the claim's argument "pid". */
 
-/* Records that the requesting process is about to open the volume. Returns 0 or -ENOMEM. */
-int claim_note_activation(const Claim *c);
+/* Records that the requesting process is about to open the volume. */
+void claim_note_activation(const Claim *c);
 /* Forgets the requesting process's recent activations of the volume, because that process no longer needs it. */
 void claim_forget_activations(const Claim *c);
 /* Returns whether a process other than the requesting one is starting `guest` on the volume. */

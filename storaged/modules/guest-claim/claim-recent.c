@@ -75,7 +75,7 @@ static bool is_postponed(const char *volid)
         return false;
 }
 
-int claim_note_activation(const Claim *c)
+void claim_note_activation(const Claim *c)
 {
         Activation a = { .guest = c->options.guest, .pid = get_caller(c) };
 
@@ -84,10 +84,10 @@ int claim_note_activation(const Claim *c)
                 if (activations.items[i - 1].end_usec <= now_usec())
                         VEC_REMOVE(&activations, i - 1);
         if (a.pid == 0 || json_get_bool(c->call.args, "daemon", false))
-                return 0;
+                return;
         (void) snprintf(a.volid, sizeof(a.volid), "%s", c->volid);
         a.end_usec = now_usec() + (a.guest > 0 ? START_USEC : OPEN_USEC);
-        return VEC_PUSH(&activations, a);
+        VEC_APPEND(&activations, a);
 }
 
 void claim_forget_activations(const Claim *c)
@@ -151,8 +151,6 @@ int claim_postpone_deactivation(const Claim *c)
         if (background_task_has(c->core, &postponed_background_task, c->volid))
                 return 0;
         log_info("volume '%s' stays active for now, because another process has just activated it", c->volid);
-        volid = strdup(c->volid);
-        if (!volid)
-                return -ENOMEM;
+        volid = xstrdup(c->volid);
         return background_task_add(c->core, &postponed_background_task, c->volid, volid) == -ENOMEM ? -ENOMEM : 0;
 }

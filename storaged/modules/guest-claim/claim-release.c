@@ -55,9 +55,7 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
 
         if (!c->is_shared || json_get(c->call.args, "snapshot"))
                 return claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
-        r = claim_view_open(j, c, &v, err);
-        if (r < 0)
-                return r;
+        TRY(claim_view_open(j, c, &v, err));
         if (claim_must_postpone(c))
                 return postpone(c, v.records, err);
         t = &v.records->ticket;
@@ -67,11 +65,10 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
                 return r == -EBUSY && v.records->is_shared_disk ? 0 : r;
         }
         *patience_usec = MIGRATION_WAIT_USEC;
-        r = claim_check_unused(j, c, here, err); /* while a guest here uses the volume, its migration has not ended */
-        if (r >= 0)
-                r = t->state == TICKET_PREPARED ? claim_decide_ticket(j, c, &v, err)
-                                                : claim_run_step(j, c, &v, "recover", err);
-        return r < 0 || has_left(j, c, v.records) ? r : claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
+        TRY(claim_check_unused(j, c, here, err)); /* while a guest here uses the volume, its migration has not ended */
+        r = TRY(t->state == TICKET_PREPARED ? claim_decide_ticket(j, c, &v, err)
+                                            : claim_run_step(j, c, &v, "recover", err));
+        return has_left(j, c, v.records) ? r : claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
 }
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err)

@@ -67,8 +67,8 @@ int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *
         int r;
 
         (void) ret;
-        r = claim_view_open(j, c, &v, err);
-        if (r < 0 || !v.records->is_shared_disk)
+        r = TRY(claim_view_open(j, c, &v, err));
+        if (!v.records->is_shared_disk)
                 return r;
         TRY(job_inventory(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err));
         TRY(find_user(c, &guests, &node, err));

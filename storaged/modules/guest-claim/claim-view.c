@@ -48,7 +48,7 @@ int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_obje
 
 int claim_run_step(Job *j, const Claim *c, ClaimView *v, const char *step, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         JSON_SET(args, J_STRING("step", step));
         return claim_run(j, c, v, VOLUME_HANDOVER, args, err);
@@ -104,10 +104,9 @@ enum ticket_guest claim_locate(const Inventory *configs, const Ticket *t)
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        int r = job_inventory_of_configs(j, t->volume, &configs, err);
+        int r = TRY(job_inventory_of_configs(j, t->volume, &configs, err));
 
-        if (r >= 0)
-                *ret = claim_locate(&configs, t);
+        *ret = claim_locate(&configs, t);
         return r;
 }
 
@@ -119,10 +118,9 @@ int claim_decide_ticket(Job *j, const Claim *c, ClaimView *v, struct storaged_er
                                       inventory_find_configured(&v->configs, c->volid, t->target),
                                       c->core->node) == TICKET_COMMITTING;
         const char *leaver = is_commit ? t->source : t->target;
-        int r = volume_is_held_by(v->records, leaver) ? claim_check_unused(j, c, leaver, err) : 0;
 
-        if (r < 0)
-                return r;
+        if (volume_is_held_by(v->records, leaver))
+                TRY(claim_check_unused(j, c, leaver, err));
         log_info("volume '%s': %s its migration from node '%s' to '%s'", c->volid,
                  is_commit ? "committing" : "aborting", t->source, t->target);
         return claim_run_step(j, c, v, is_commit ? "commit" : "abort", err);

@@ -117,12 +117,9 @@ static bool takes_shared_lease(const Claim *c)
 
 static void activate(Claim *c)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        if (takes_shared_lease(c) && claim_note_activation(c) < 0) {
-                (void) error_oom(&err);
-                on_end(c, NULL, &err);
-        } else if (c->peer && takes_shared_lease(c))
+        if (takes_shared_lease(c))
+                claim_note_activation(c);
+        if (c->peer && takes_shared_lease(c))
                 begin_job(c, "activate", claim_activate, on_end);
         else
                 volume_call(c->core, &c->call, on_first_attempt, c);
@@ -191,8 +188,8 @@ static int begin(Claim *c)
                 begin_job(c, "settle", claim_before_takeover, on_cleared);
                 return 0;
         }
-        if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
-                return -ENOMEM;
+        if (c->options.reclaim)
+                JSON_SET(c->call.args, J_BOOL01("reclaim", true));
         if (c->options.kind != CLAIM_CALL)
                 begin_job(c, kinds[c->options.kind].name, kinds[c->options.kind].run, on_end);
         else if (c->call.op == VOLUME_ACTIVATE)

@@ -102,7 +102,7 @@ static int add_guests(json_object *volumes, const Inventory *configs, json_objec
 {
         GUEST_EACH_DISK_REF (n, g) {
                 const Guest *other = double_use_find_next(configs, index, g, n);
-                json_object *ids = other ? json_ensure(volumes, n->volid, json_object_new_array) : NULL;
+                json_object *ids = other ? json_ensure(volumes, n->volid, json_array) : NULL;
 
                 if (!other)
                         continue;
@@ -116,14 +116,12 @@ static int write_record_once(Job *j, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        AUTO_JSON *record = json_object_new_object(), *index = NULL;
-        json_object *volumes = json_ensure(record, "volumes", json_object_new_object);
+        AUTO_JSON *record = json_empty_object(), *index = NULL;
+        json_object *volumes = json_ensure(record, "volumes", json_empty_object);
         const Core *c = job_get_core(j);
 
         if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
                 return 0;
-        if (!volumes)
-                return error_oom(err);
         TRY(job_record_list(j, &double_use_record_kind, &records, err));
         if (has_record(&records, c->node))
                 return 0;
@@ -150,18 +148,16 @@ static bool has_volume(const Inventory *configs, const char *guest, const char *
 static int keep_current(json_object *volumes, const Inventory *configs, json_object *kept)
 {
         json_object_object_foreach (volumes, volid, ids) {
-                AUTO_JSON *current = json_object_new_array();
+                AUTO_JSON *current = json_array();
 
-                if (!current)
-                        return -ENOMEM;
                 JSON_EACH (id, ids) {
                         const char *guest = json_object_get_string(id);
 
                         if (has_volume(configs, guest, volid) && json_push_unique(current, guest) < 0)
                                 return -ENOMEM;
                 }
-                if (json_count_rows(current) >= 2 && json_add(kept, volid, TAKE(current)) < 0)
-                        return -ENOMEM;
+                if (json_count_rows(current) >= 2)
+                        JSON_SET(kept, J_VALUE(volid, TAKE(current)));
         }
         return 0;
 }
@@ -173,11 +169,9 @@ static int keep_current(json_object *volumes, const Inventory *configs, json_obj
 static int find_outdated(Job *j, json_object *volumes, Inventory *configs, json_object **ret,
                          struct storaged_error *err)
 {
-        AUTO_JSON *record = json_object_new_object();
-        json_object *kept = json_ensure(record, "volumes", json_object_new_object);
+        AUTO_JSON *record = json_empty_object();
+        json_object *kept = json_ensure(record, "volumes", json_empty_object);
 
-        if (!kept)
-                return error_oom(err);
         TRY(job_inventory_of_configs(j, NULL, configs, err));
         if (keep_current(volumes, configs, kept) < 0)
                 return error_oom(err);
@@ -261,16 +255,13 @@ int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, con
                                struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
+
         /*
          * Write this node's record now if it is missing, because the first guest may start after the upgrade before the
          * background task has run.
          */
-        int r = write_record_once(j, err);
-
-        if (r >= 0)
-                r = job_record_list(j, &double_use_record_kind, &records, err);
-        if (r < 0)
-                return r;
+        TRY(write_record_once(j, err));
+        TRY(job_record_list(j, &double_use_record_kind, &records, err));
         VEC_EACH (record, &records)
                 if (names_both(json_get(record->data, "volumes"), volid, guest, other))
                         return 1;

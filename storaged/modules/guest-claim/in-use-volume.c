@@ -27,7 +27,6 @@
 #include "modules/guest-claim/split-cluster.h"
 #include "modules/guest-domain/switch.h"
 #include "modules/guest/unlisted.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -97,10 +96,8 @@ static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRe
                                                           "guest is locked (%s); try again when that has ended"),
                                  g->volid, guest->id, n->slot, guest->node, guest->lock);
         r = guest->vmid > 0 ? job_guest_lock(j, guest, &fd, err) : 0;
-        if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
-                closep(&fd);
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        }
+        if (fd >= 0)
+                VEC_APPEND(&g->locks, fd);
         if (r >= 0)
                 VEC_APPEND(&g->followers, (size_t) (guest - g->guests.guests.items));
         return r;
@@ -113,10 +110,9 @@ static const char *get_size_rule(const VolumeJob *request)
 
 static void warn_of_stale_size(const Checked *g, const struct storaged_error *why)
 {
-        AUTO(freep) char *line = NULL;
+        AUTO(freep) char *line = xasprintf("WARN: the size in the guest's configuration is not updated: %s", why->text);
 
-        if (str_printf(&line, "WARN: the size in the guest's configuration is not updated: %s", why->text) >= 0)
-                report(g->request, line);
+        report(g->request, line);
 }
 
 /*
@@ -172,9 +168,9 @@ static int check_device_paths(const Checked *g, const StorageConfig *s, struct s
 {
         AUTO(freep) char *dir = NULL, *path = NULL;
 
-        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 ||
-            str_printf(&path, "%s/%s", dir, volid_get_file_name(g->volid)) < 0)
+        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0)
                 return error_oom(err);
+        path = xasprintf("%s/%s", dir, volid_get_file_name(g->volid));
         return in_use_check_paths(&g->guests, g->volid, path, err);
 }
 
@@ -213,14 +209,13 @@ static int check_overlay(Job *j, const Checked *g, struct storaged_error *err)
 
 static int note_rename(Job *j, Checked *g, struct storaged_error *err)
 {
-        AUTO_JSON *guests = json_object_new_array();
+        AUTO_JSON *guests = json_array();
 
         VEC_EACH (i, &g->followers) {
                 Guest bare = g->guests.guests.items[*i];
 
                 bare.disk_refs.n = 0;
-                if (json_push(guests, guest_to_json(&bare)) < 0)
-                        return error_oom(err);
+                json_array_append(guests, guest_to_json(&bare));
         }
         g->is_noted = true;
         return job_rename_note(j, g->volid, json_get_uint(g->request->args, "vmid", 0), guests, err);
@@ -261,18 +256,18 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
                         return in_use_refuse_unforced(guest, n, g->volid, err);
                 const bool is_removal_by_pve =
                         intent == IN_USE_FREE && json_get_bool(g->request->args, "reclaim", false);
-                if (verdict == IN_USE_WARN && !is_removal_by_pve &&
-                    str_printf(
-                            &line,
-                            "WARN: guest %s on node %s still has volume '%s' as %s: remove that from its configuration",
-                            guest->id, guest->node, g->volid, n->slot) >= 0)
+                if (verdict == IN_USE_WARN && !is_removal_by_pve) {
+                        line = xasprintf("WARN: guest %s on node %s still has volume '%s' as %s: remove that from its "
+                                         "configuration",
+                                         guest->id, guest->node, g->volid, n->slot);
                         report(g->request, line);
+                }
         }
         if (r >= 0 && get_size_rule(g->request))
-                r = prepare_size_followers(j, g, err);
+                r = TRY(prepare_size_followers(j, g, err));
         /* Check again, because the task that held the configuration's lock before may have started the guest. */
         if (r >= 0 && g->locks.n > 0)
-                r = job_check_in_use_locked(j, &g->query, intent, &again, err);
+                r = TRY(job_check_in_use_locked(j, &g->query, intent, &again, err));
         if (r < 0 || intent != IN_USE_RENAME || g->followers.n == 0)
                 return r;
         TRY(split_cluster_check_switch(job_get_core(j), err));
@@ -308,10 +303,8 @@ static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
 static int preview(Job *j, Checked *g, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
-        AUTO(freep) char *name = NULL;
-        int r = str_printf(&name, "guests-%s", g->request->storage) < 0
-                        ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
-                        : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
+        AUTO(freep) char *name = xasprintf("guests-%s", g->request->storage);
+        int r = job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
 
         /*
          * For a request from Proxmox VE, rely on the guest configurations of nodes that don't answer, because Proxmox
@@ -395,7 +388,9 @@ static int check_source(Job *j, Checked *g, struct storaged_error *err)
 static int check_repair(Job *j, const VolumeJob *request, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
-        AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code"), "unchecked", "1"), *repairs = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("code", json_get_string(request->args, "code")),
+                                      J_STRING("unchecked", "1")),
+                  *repairs = NULL;
         const bool is_shared_group = s && s->is_shared && storage_get_volume_group(s);
 
         if (!is_shared_group || json_get(request->args, "unchecked"))
@@ -599,13 +594,12 @@ static int update_names(Job *j, GuestCheck *check, json_object *result, struct s
                                              "volume '%s' is now '%s', but guest %s still has the "
                                              "old name: change its configuration by hand (%s)"),
                                          pair.from, pair.to, guest->id, why.text);
-                if (str_printf(
-                            &line,
-                            volume_job_is(g->request, VOLUME_TEMPLATE)
-                                    ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
-                                    : "guest %s now has '%s'",
-                            guest->id, pair.to) >= 0)
-                        report(g->request, line);
+                line = xasprintf(
+                        volume_job_is(g->request, VOLUME_TEMPLATE)
+                                ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
+                                : "guest %s now has '%s'",
+                        guest->id, pair.to);
+                report(g->request, line);
         }
         g->is_noted = job_rename_forget(j, g->volid, &why) < 0;
         return 0;

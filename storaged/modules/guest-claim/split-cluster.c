@@ -32,14 +32,10 @@ static bool may_run_apart(const Core *c, const Member *m)
 
 int split_cluster_check_switch(const Core *c, struct storaged_error *err)
 {
-        const Member *members;
-        size_t n = 0;
-
         if (!may_be_split(c))
                 return 0;
-        members = membership_get_members(c->members, &n);
         /* A fence does not help here, because a fenced node can still change its own cluster directory. */
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, c->members)
                 if (may_run_apart(c, m))
                         return error_set(err, -EROFS,
                                          MSG(NODE_MAY_RUNNING_QUORUM_OWN_COULD,
@@ -58,12 +54,9 @@ static int list_missing_nodes(Job *j, const char *storage, StrList *ret, struct 
 {
         const LoneSide side = { 0 };
         AUTO_JSON *fenced = NULL;
-        const Member *members;
-        size_t n = 0;
 
         TRY(job_fenced_read(j, &fenced, err));
-        members = membership_get_members(job_get_core(j)->members, &n);
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, job_get_core(j)->members) {
                 const MissingNode node = { .has_access = true,
                                            .is_fenced = fenced_is_proven(fenced, m->name, storage),
                                            .is_declared_off = m->is_confirmed_off || m->is_unexpected };

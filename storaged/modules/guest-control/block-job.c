@@ -37,8 +37,7 @@ void block_job_status_deinit(BlockJobStatus *s)
 static int call(Job *j, const BlockJob *b, const char *op, uint64_t speed, BlockJobStatus *ret,
                 struct storaged_error *err)
 {
-        AUTO_JSON *args = b->target_volid ? places_make_args(job_get_core(j)) : json_object_new_object(),
-                  *answer = NULL;
+        AUTO_JSON *args = b->target_volid ? places_make_args(job_get_core(j)) : json_empty_object(), *answer = NULL;
         int r;
 
         if (!args)

@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "cluster/lock.h"
 #include "modules/guest-control/clock.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define RELEASE_POLL_USEC (250 * USEC_PER_MSEC)
@@ -52,11 +52,9 @@ int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err)
 int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_guest_agent(j, c->guest, c->monitor, "state", json_object_new_object(), &answer, err);
+        TRY(job_guest_agent(j, c->guest, c->monitor, "state", json_empty_object(), &answer, err));
         const char *status = json_get_string(answer, "status");
 
-        if (r < 0)
-                return r;
         if (str_eq(status, "io-error"))
                 return RUN_STALLED;
         if (str_eq(status, "running"))
@@ -73,17 +71,16 @@ int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct s
         if (note)
                 TRY(note(j, data, err));
         c->paused_usec = now_usec();
-        return job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
+        return job_guest_agent(j, c->guest, c->monitor, "suspend", json_empty_object(), NULL, err);
 }
 
 static int ask_to_resume(Job *j, const GuestControl *c, json_object **ret, struct storaged_error *err)
 {
-        json_object *args = TEXTS("from", reasons[c->reason].state);
+        json_object *args = JSON_OBJECT(J_STRING("from", reasons[c->reason].state));
 
-        if (c->reason == PAUSE_IO_ERROR && c->guest->owner == GUEST_PVE) {
-                args = json_with(args, "vmid", json_object_new_uint64(c->guest->vmid));
-                args = json_with(args, "release", json_object_new_boolean(guest_state_is_after_save(c->guest->state)));
-        }
+        if (c->reason == PAUSE_IO_ERROR && c->guest->owner == GUEST_PVE)
+                JSON_SET(args, J_UINT("vmid", c->guest->vmid),
+                         J_BOOLEAN("release", guest_state_is_after_save(c->guest->state)));
         return job_guest_agent(j, c->guest, c->monitor, "resume", args, ret, err);
 }
 

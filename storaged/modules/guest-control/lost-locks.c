@@ -7,10 +7,12 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/mounts.h"
+#include "base/try.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-control/module-state.h"
 #include "modules/guest-control/pauses.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define MOUNT_TABLE_MAX (16u << 20)
@@ -59,8 +61,8 @@ static int note_readings(Pauses *pauses, const Inventory *guests, json_object *r
 
 int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *readings = NULL;
-        json_object *pids = json_ensure(args, "pids", json_object_new_array);
+        AUTO_JSON *args = json_empty_object(), *readings = NULL;
+        json_object *pids = json_ensure(args, "pids", json_array);
         AUTO(freep) char *mounts = NULL;
         Core *c = job_get_core(j);
         int r = fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &mounts, NULL);
@@ -68,16 +70,13 @@ int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct 
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), "/proc/self/mountinfo", strerror(-r));
         INVENTORY_EACH (g, guests)
-                if (g->pid > 0 && needs_test(c, g, mounts, tests_all) &&
-                    json_push(pids, json_object_new_uint64(g->pid)) < 0)
-                        return error_oom(err);
-        if (json_add_bool01(args, "only-these", true) < 0 ||
-            (guest_control_module_state(c)->pauses->readings &&
-             json_add(args, "before", json_object_get(guest_control_module_state(c)->pauses->readings)) < 0))
-                return error_oom(err);
-        r = json_count_rows(pids) > 0 ? job_agent(j, AGENT_QEMU, "reach", NULL, args, &readings, err) : 0;
-        if (r < 0)
-                return r;
+                if (g->pid > 0 && needs_test(c, g, mounts, tests_all))
+                        json_array_append(pids, json_object_new_uint64(g->pid));
+        JSON_SET(args, J_BOOL01("only-these", true));
+        if (guest_control_module_state(c)->pauses->readings)
+                json_set_or_null(args, "before", json_object_get(guest_control_module_state(c)->pauses->readings));
+        if (json_count_rows(pids) > 0)
+                TRY(job_agent(j, AGENT_QEMU, "reach", NULL, args, &readings, err));
         return note_readings(guest_control_module_state(c)->pauses, guests, readings) < 0 ? error_oom(err) : 0;
 }
 

@@ -57,10 +57,13 @@ static bool may_be_paused(const Inventory *guests, const Pause *p)
 
 static Pause *add(Pauses *pauses, const Guest *g)
 {
-        Pause p = { strdup(g->id), .first_usec = now_usec(), .since = (uint64_t) time(NULL) };
+        Pause p = { xstrdup(g->id), .first_usec = now_usec(), .since = (uint64_t) time(NULL) };
 
-        if (p.guest && VEC_PUSH(&pauses->all, p) >= 0)
+        if (p.guest) {
+                VEC_APPEND(&pauses->all, p);
+
                 return &pauses->all.items[pauses->all.n - 1];
+        }
         free(p.guest);
         return NULL;
 }
@@ -68,7 +71,7 @@ static Pause *add(Pauses *pauses, const Guest *g)
 int pauses_keep(Core *c, const Inventory *guests)
 {
         if (!guest_control_module_state(c)->pauses &&
-            !(guest_control_module_state(c)->pauses = calloc(1, sizeof(Pauses))))
+            !(guest_control_module_state(c)->pauses = xcalloc(1, sizeof(Pauses))))
                 return -ENOMEM;
         for (size_t i = guest_control_module_state(c)->pauses->all.n; i-- > 0;)
                 if (!may_be_paused(guests, &guest_control_module_state(c)->pauses->all.items[i]))
@@ -83,7 +86,7 @@ int pauses_keep(Core *c, const Inventory *guests)
         return 0;
 }
 
-int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
+void pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
         Pause *p = find(c, g);
         const DiskRef *disk = guest_find_failed_disk(g);
@@ -97,18 +100,19 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
         bool is_hopeful;
 
         if (!p) /* it has ended meanwhile */
-                return 0;
+                return;
         is_hopeful = is_resumed && (p->why || !p->was_resumed);
         p->was_resumed |= is_resumed;
         if (is_hopeful && !p->is_array_full) { /* the cause may be gone, and the next look tells */
                 free(TAKE(p->why));
                 p->lasts = false;
-                return 0;
+                return;
         }
         if (!disk || !disk->volid || volid_split(disk->volid, p->storage, &volname, NULL) < 0)
                 p->storage[0] = '\0';
         p->lasts = !may_pass || now_usec() - p->first_usec >= MOMENT_USEC;
-        return why || is_resumed ? str_set(&p->why, why) : 0;
+        if (why || is_resumed)
+                str_assign(&p->why, why);
 }
 
 const DiskRef *pauses_get_watched_disk(const Core *c, const Guest *g)
@@ -138,7 +142,8 @@ void pauses_note_progress(Core *c, const Guest *g, const DiskRef *disk, const Di
                 return;
         if (!p)
                 p = add(guest_control_module_state(c)->pauses, g);
-        alloc_check(p && str_set(&p->slot, disk->slot) >= 0);
+        alloc_check(p);
+        str_assign(&p->slot, disk->slot);
         p->pid = g->pid;
         p->counts_reads = !str_eq(disk->io_status, "nospace");
         p->n_completed = count_completed(p, progress);

@@ -38,11 +38,8 @@ typedef struct Pauses {
 /* Adds the paused guests, and forgets those that are gone or in another state. Call this after each inventory. Returns
  * 0 or -ENOMEM. */
 int pauses_keep(Core *c, const Inventory *guests);
-/*
- * Records why the guest stays paused; `why` is NULL if it may be resumed. Call pauses_keep() first. Returns 0 or
- * -ENOMEM.
- */
-int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
+/* Records why the guest stays paused; `why` is NULL if it may be resumed. Call pauses_keep() first. */
+void pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
 /* Returns the disk whose progress tells about the guest's pause, or NULL. The result is borrowed from `g`. */
 const DiskRef *pauses_get_watched_disk(const Core *c, const Guest *g);
 /* Begins, continues or ends the guest's pause. A resume does not end it, because the same write may fail again. */

@@ -142,12 +142,12 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
 static int check_owner(Job *j, const Guest *g, const char *volid, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
-        const StorageConfig *s = storage ? config_find(c->config, storage) : NULL;
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
+        const StorageConfig *s = config_find(c->config, storage);
         AUTO(freep) VolumeRecords *v = NULL;
 
         if (!s || !s->is_shared || !membership_is_cluster(c->members))
-                return storage ? 0 : error_oom(err);
+                return 0;
         TRY(membership_check_quorum(c->members, err));
         TRY(job_read_records(j, volid, &v, err));
         /*
@@ -179,7 +179,7 @@ static int check_grown(const Round *round, const DiskRef *disk, struct storaged_
  */
 static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct storaged_error *err)
 {
-        AUTO_JSON *question = json_object_new_object(), *answer = NULL;
+        AUTO_JSON *question = json_empty_object(), *answer = NULL;
         AUTO(freep) char *sectors = NULL;
         char device[GUEST_DEVICE_SIZE], path[64];
         uint64_t end;
@@ -193,7 +193,7 @@ static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct
         r = fs_read_file(path, 64, &sectors, NULL);
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
-        if (!json_ensure(question, device, json_object_new_object))
+        if (!json_ensure(question, device, json_empty_object))
                 return error_oom(err);
         r = job_guest_agent(j, g, NULL, "fill", TAKE(question), &answer, err);
         end = json_get_uint(json_get(json_get(answer, "disks"), device), "end", 0);
@@ -310,7 +310,7 @@ static void flush(Job *j, const Guest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (job_guest_agent(j, g, NULL, "stack-flush-all", json_object_new_object(), NULL, &err) < 0)
+        if (job_guest_agent(j, g, NULL, "stack-flush-all", json_empty_object(), NULL, &err) < 0)
                 log_warning("guest %s: %s", g->id, err.text);
 }
 
@@ -373,7 +373,8 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
                 background_task_schedule(job_get_core(j), &resume_background_task, 2 * SPACING_USEC);
                 if (handle(j, &round, g, err) != OUTCOME_RESUMED)
                         return err->code;
-                return pauses_note(job_get_core(j), g, NULL, true) < 0 ? error_oom(err) : 0;
+                pauses_note(job_get_core(j), g, NULL, true);
+                return 0;
         }
         return error_set(err, -EALREADY, MSG(STATE_HAS_CHANGED_MEANWHILE, "its state has changed meanwhile"));
 }
@@ -423,8 +424,7 @@ static int handle_all(Job *j, Round *round, struct storaged_error *err)
                 if (p > round->paused.items && p[-1].outcome == OUTCOME_RESUMED)
                         TRY(job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err));
                 p->outcome = handle(j, round, p->guest, &p->why);
-                alloc_check(pauses_note(job_get_core(j), p->guest, why_it_stays(round, p),
-                                        p->outcome == OUTCOME_RESUMED) >= 0);
+                pauses_note(job_get_core(j), p->guest, why_it_stays(round, p), p->outcome == OUTCOME_RESUMED);
         }
         return 0;
 }
@@ -432,7 +432,7 @@ static int handle_all(Job *j, Round *round, struct storaged_error *err)
 int job_resume_guests(Job *j, enum resume_mode mode, json_object **ret, struct storaged_error *err)
 {
         AUTO(round_deinit) Round round = { .mode = mode };
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         TRY(job_read_policy(j, &round.policy, err));
         TRY(handle_all(j, &round, err));
@@ -445,7 +445,7 @@ int job_resume_guests(Job *j, enum resume_mode mode, json_object **ret, struct s
                          J_STRING("reason", p->outcome == OUTCOME_WAITING ? p->why.text : NULL));
         }
         *ret = TAKE(rows);
-        return *ret ? 0 : error_oom(err);
+        return 0;
 }
 
 /*
@@ -467,10 +467,9 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
         r = job_read_policy(j, &round->policy, err);
         round->only_flushes = !round->policy.is_auto;
         round->needs_consent = !round->policy.is_set;
-        if (r >= 0)
-                r = handle_all(j, round, err);
         if (r < 0)
                 return r;
+        TRY(handle_all(j, round, err));
         return 1;
 }
 

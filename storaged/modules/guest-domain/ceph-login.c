@@ -13,7 +13,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest/inventory.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/secret-name.h"
 
@@ -30,13 +30,13 @@ static int call(Job *j, const char *op, const char *storage, json_object **ret, 
 {
         VolumeCall any = { .op = VOLUME_PATH, .storage = storage, .volname = "vm-100-disk-0" };
         AUTO_JSON *answer = NULL, *args = NULL;
-        int r = job_volume(j, &any, &answer, err);
+        TRY(job_volume(j, &any, &answer, err));
         const char *path = json_get_string(answer, "path");
 
-        if (r < 0 || !path || path_is_local(path))
-                return r;
-        args = TEXTS("storage", storage, "path", path);
-        return args ? job_agent(j, AGENT_LIBVIRT, op, NULL, args, ret, err) : error_oom(err);
+        if (!path || path_is_local(path))
+                return 0;
+        args = JSON_OBJECT(J_STRING("storage", storage), J_STRING("path", path));
+        return job_agent(j, AGENT_LIBVIRT, op, NULL, args, ret, err);
 }
 
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err)
@@ -105,10 +105,9 @@ static int renew_all(Job *j, void *data, struct storaged_error *err)
 static bool has_secrets(const Core *c)
 {
         AUTO(strlist_deinit) StrList secrets = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *dir = xasprintf("%s/etc/libvirt/secrets", c->paths.root);
 
-        return str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) >= 0 && fs_list_dir(dir, &secrets) >= 0 &&
-               secrets.n > 0;
+        return fs_list_dir(dir, &secrets) >= 0 && secrets.n > 0;
 }
 
 /*
@@ -156,8 +155,8 @@ static int provide(Job *j, const char *user, const char *usage, struct storaged_
         if (!has_login(c, s) || has_secret(c, usage))
                 return 0;
         if (secret_path(&c->paths, s->type_name, id, "keyring", &keyring) >= 0)
-                args = TEXTS("name", usage, "keyring", keyring, "user", user);
-        return args ? job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err) : error_oom(err);
+                args = JSON_OBJECT(J_STRING("name", usage), J_STRING("keyring", keyring), J_STRING("user", user));
+        return job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err);
 }
 
 /*
@@ -168,11 +167,11 @@ int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
 {
         int r = 0;
 
-        for (const char *at = xml; r >= 0 && (at = strstr(at, "<auth ")); at++) {
+        for (const char *at = xml; (at = strstr(at, "<auth ")); at++) {
                 char user[256], usage[512];
 
                 if (sscanf(at, "<auth username='%255[^']'> <secret type='ceph' usage='%511[^']", user, usage) == 2)
-                        r = provide(j, user, usage, err);
+                        r = TRY(provide(j, user, usage, err));
         }
         return r;
 }
@@ -180,13 +179,13 @@ int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
 int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
-        AUTO_JSON *args = TEXTS("storage", storage), *users = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("storage", storage)), *users = NULL;
         const bool is_rbd = s && s->type && s->type->naming == STORAGED_NAMING_RBD;
         int r;
 
         if (!is_rbd || !has_secrets(job_get_core(j)))
                 return 0;
-        r = args ? job_agent(j, AGENT_LIBVIRT, "ceph-forget", NULL, args, &users, err) : error_oom(err);
+        r = job_agent(j, AGENT_LIBVIRT, "ceph-forget", NULL, args, &users, err);
         JSON_EACH (name, users)
                 job_log(j,
                         "warning: guest %s still uses libvirt's secret storaged-%s: give it a key of its own, and "

@@ -100,7 +100,7 @@ static json_object *describe_layers(json_object *chain, size_t index)
                         return NULL;
                 JSON_SET(node, J_VALUE("backing", backing));
         } else if (json_get_bool(chain, "closed", false)) {
-                alloc_check(json_add(node, "backing", NULL) >= 0);
+                json_set_or_null(node, "backing", NULL);
         }
         return TAKE(node);
 }

@@ -31,7 +31,6 @@
 #include "modules/guest/places.h"
 #include "modules/guest-domain/publish-running.h"
 #include "modules/guest/volumes.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -89,7 +88,7 @@ int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_e
  */
 static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("follow", "1");
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("follow", "1"));
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .args = args, .is_part = true };
 
@@ -193,9 +192,8 @@ static char *describe_conflict(Job *j, const char *name, const GuestVolumes *vol
                         continue;
                 if (records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
                         continue;
-                (void) str_printf(&text,
-                                  MSG(GUEST_WRITES_VOLUME, "guest %s writes to volume '%s', which node '%s' holds"),
-                                  name, v->volid, volume_get_holder(records));
+                text = xasprintf(MSG(GUEST_WRITES_VOLUME, "guest %s writes to volume '%s', which node '%s' holds"),
+                                 name, v->volid, volume_get_holder(records));
                 return text;
         }
         return NULL;
@@ -270,7 +268,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
                 guest_volumes_deinit(&f->volumes);
         f->pid = pid;
         if (pid > 0)
-                r = follow_guest(j, f, err);
+                r = TRY(follow_guest(j, f, err));
         if (r == 0)
                 f->seen = seen;
         return r;
@@ -294,12 +292,10 @@ static int on_status(sd_event_source *source, const struct inotify_event *event,
 /* Lists the running domains, and renews the watch on their directory, which may have been replaced. */
 static int list_names(Core *c, StrList *ret)
 {
-        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *dir = xasprintf("%s/run/libvirt/qemu", c->paths.root);
         sd_event_source *watch = NULL;
-        int r = str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root);
+        int r = sd_event_add_inotify(c->event, &watch, dir, IN_MOVED_TO, on_status, c);
 
-        if (r >= 0)
-                r = sd_event_add_inotify(c->event, &watch, dir, IN_MOVED_TO, on_status, c);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         (void) sd_event_source_disable_unref(guest_domain_module_state(c)->follower->watch);
@@ -320,7 +316,7 @@ static int update_guests(Core *c)
                 if (all->needs_full_check)
                         f->seen = (FsSeen) { 0 };
                 if (sorted_has(&names, f->name)) {
-                        r = strlist_adds(&known, f->name);
+                        strlist_append(&known, f->name);
                         continue;
                 }
                 unsaved_note_end(c, &f->run);
@@ -345,7 +341,7 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         /* Take no leases if storaged's libvirt hook is not installed, because they would never be released. */
         if (!domain_has_hook(c))
                 return 0;
-        guest_domain_module_state(c)->follower = guest_domain_module_state(c)->follower ?: calloc(1, sizeof(Follower));
+        guest_domain_module_state(c)->follower = guest_domain_module_state(c)->follower ?: xcalloc(1, sizeof(Follower));
         r = guest_domain_module_state(c)->follower ? update_guests(c) : -ENOMEM;
         if (r < 0)
                 return error_set(err, r, "%s: %s", "/run/libvirt/qemu", strerror(-r));
@@ -407,12 +403,12 @@ void follow_report_conflicts(Problems *list)
  */
 static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(v->volid, strcspn(v->volid, ":"));
+        AUTO(freep) char *storage = xstrndup(v->volid, strcspn(v->volid, ":"));
         GuestVolumeState state;
         int r;
 
-        if (v->lease != DISK_REF_LEASE_TAKE || !storage || !core_find_usable(job_get_core(j), storage, NULL))
-                return storage ? 0 : error_oom(err);
+        if (v->lease != DISK_REF_LEASE_TAKE || !core_find_usable(job_get_core(j), storage, NULL))
+                return 0;
         r = g->owner == GUEST_PVE ? job_managed_get(j, storage, err) : 1;
         if (r <= 0)
                 return r;
@@ -470,9 +466,9 @@ static bool is_needed(const Inventory *running, const char *volid)
 static bool may_be_needed_unseen(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
         AUTO(inventory_deinit) Inventory running = { 0 };
-        const StorageConfig *s = storage ? config_find(job_get_core(j)->config, storage) : NULL;
+        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
 
         if (!s || !s->type)
                 return true;

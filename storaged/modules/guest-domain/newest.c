@@ -20,7 +20,6 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -64,7 +63,7 @@ static int add_trees(Core *c, json_object *args, const char **ret_missing)
                 if (!s->is_shared || !path || !core_find_usable(c, s->id, NULL))
                         continue;
                 if (storage_get_status(c, s)->state == STORAGE_ACTIVE)
-                        TRY(json_push_unique(json_ensure(args, "trees", json_object_new_array), path));
+                        TRY(json_push_unique(json_ensure(args, "trees", json_array), path));
                 else if (s->contents & STORAGED_CONTENT_IMAGES)
                         *ret_missing = path;
         }
@@ -85,11 +84,12 @@ static int search(Job *j, json_object *args, json_object **ret, struct storaged_
         json_object_object_del(args, "trees");
         if (r == -ETIMEDOUT) {
                 str_assign(&unsearched, "the shared storages");
-                r = job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err);
+                r = TRY(job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err));
         }
         if (r < 0)
                 return r;
-        return json_add_string(*ret, "unsearched", unsearched) < 0 ? error_oom(err) : 0;
+        JSON_SET(*ret, J_STRING("unsearched", unsearched));
+        return 0;
 }
 
 /* Returns a volume's size, or 0 if its storage can't tell. */
@@ -289,8 +289,7 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
                 TRY(find_newer(j, disk, known, &found, err));
                 TRY(drop_foreign_copies(j, g, disk, found, err));
                 TRY(newest_judge(disk, known, found, job_get_core(j)->node, err));
-                if (json_add_string(tops, disk->slot, json_get_string(found, "overlay")) < 0)
-                        return error_oom(err);
+                JSON_SET(tops, J_STRING(disk->slot, json_get_string(found, "overlay")));
         }
         return 0;
 }
@@ -309,11 +308,9 @@ int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct st
 
 static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format), *found = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", disk->path), J_STRING("format", disk->format)), *found = NULL;
 
-        if (json_add_uint(args, "after", known->time_s) < 0 ||
-            json_add_bool01(args, "idle-base", known->are_bases_idle) < 0)
-                return error_oom(err);
+        JSON_SET(args, J_UINT("after", known->time_s), J_BOOL01("idle-base", known->are_bases_idle));
         TRY(job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err));
         if (json_get_bool(found, "certain", false))
                 return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);

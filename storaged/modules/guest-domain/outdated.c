@@ -5,6 +5,7 @@
  */
 #include "modules/guest-domain/outdated.h"
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -82,10 +83,8 @@ int job_outdated_read_checked(Job *j, const char *name, Domain *ret, struct stor
         AUTO(last_run_deinit) LastRun run = { 0 };
         AUTO(freep) char *stored = NULL;
         const Core *c = job_get_core(j);
-        int r = job_domain_read(j, name, ret, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_domain_read(j, name, ret, err));
         last_run_load(c, ret->uuid, &run);
         if (run.outdated.all.n == 0 || (run.revert > 0 && ret->is_active))
                 return 0;
@@ -93,10 +92,9 @@ int job_outdated_read_checked(Job *j, const char *name, Domain *ret, struct stor
         if (!stored || find_newer_disk(&run, stored))
                 return check(c, ret->uuid, &run, ret->xml, err);
         if (run.revert > 0 && find_newer_disk(&run, ret->xml))
-                r = undo_revert(j, name, stored, ret, err);
-        if (r >= 0)
-                forget_images(c, ret->uuid, run.revert);
-        return r;
+                TRY(undo_revert(j, name, stored, ret, err));
+        forget_images(c, ret->uuid, run.revert);
+        return 0;
 }
 
 static int restore_definition(Job *j, void *name, struct storaged_error *err)
@@ -124,7 +122,7 @@ static const BackgroundTask restore_background_task = {
 
 static void restore_soon(Core *c, const char *name)
 {
-        char *copy = background_task_has(c, &restore_background_task, name) ? NULL : strdup(name);
+        char *copy = background_task_has(c, &restore_background_task, name) ? NULL : xstrdup(name);
 
         if (copy)
                 /* If scheduling fails, it is tried again when the next start is refused. */
@@ -175,15 +173,14 @@ void outdated_note_switch(const Core *c, const Domain *d, const char *stored)
 static bool is_in_snapshot(const Core *c, const char *name, const LastRun *run)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *dir = xasprintf("%s/var/lib/libvirt/qemu/snapshot/%s", c->paths.root, name);
 
-        if (str_printf(&dir, "%s/var/lib/libvirt/qemu/snapshot/%s", c->paths.root, name) >= 0)
-                (void) fs_list_dir(dir, &files); /* a guest without snapshots has no directory */
+        (void) fs_list_dir(dir, &files); /* a guest without snapshots has no directory */
         VEC_EACH (file, &files) {
                 AUTO(freep) char *path = NULL, *xml = NULL;
 
-                if (str_printf(&path, "%s/%s", dir, *file) >= 0 &&
-                    fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && find_newer_disk(run, xml))
+                path = xasprintf("%s/%s", dir, *file);
+                if (fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && find_newer_disk(run, xml))
                         return true;
         }
         return false;

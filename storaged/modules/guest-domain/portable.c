@@ -28,6 +28,7 @@
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/image/layer-link.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
 #include "wire/traits.h"
@@ -81,8 +82,7 @@ int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret,
 
         ret->domain.is_persistent = true;
         str_assign(&ret->domain.xml, xml);
-        if (json_add_string(args, "guest", name) < 0 || json_add_string(args, "xml", xml) < 0)
-                return error_oom(err);
+        JSON_SET(args, J_STRING("guest", name), J_STRING("xml", xml));
         TRY(job_domain_call(j, "read-event", NULL, args, &answer, err));
         return complete(j, answer, ret, err);
 }
@@ -271,9 +271,8 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
 
 int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml, struct storaged_error *err)
 {
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = xasprintf("%s.%s.xml", id, suffix);
 
-        name = xasprintf("%s.%s.xml", id, suffix);
         return record_store_text(&c->paths, &ha_synced_record_kind, name, xml, NULL, err);
 }
 
@@ -295,10 +294,8 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
                 if (!is_last && snapshots.len < SNAPSHOTS_PER_FILE_BYTES)
                         continue;
                 (void) snprintf(suffix, sizeof(suffix), is_last ? "snapshots" : "snapshots-%zu", xml_i);
-                r = strbuf_error(&snapshots) < 0 ? error_oom(err)
-                                                 : definition_set_aside(c, id, suffix, snapshots.data, err);
-                if (r < 0)
-                        return r;
+                TRY(strbuf_error(&snapshots) < 0 ? error_oom(err)
+                                                 : definition_set_aside(c, id, suffix, snapshots.data, err));
                 strbuf_deinit(&snapshots);
         }
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
@@ -321,14 +318,12 @@ static int has_ended_unseen(Job *j, const HaOwnership *owner, const char *xml, c
         AUTO(guard_note_deinit) GuardNote note = { 0 };
         AUTO(ha_store_deinit) HaStore s = { 0 };
         char uuid[DOMAIN_UUID_SIZE];
-        int i = HA_NONE, r;
+        int i = HA_NONE;
 
         domain_xml_read_uuid(xml, uuid);
-        r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
-        if (r >= 0 && is_news(&note, owner, last))
-                r = job_ha_store_load_one(j, owner->id, &s, &i, err);
-        if (r < 0)
-                return r;
+        TRY(guard_note_read(job_get_core(j)->paths.root, uuid, &note, err));
+        if (is_news(&note, owner, last))
+                TRY(job_ha_store_load_one(j, owner->id, &s, &i, err));
         return i != HA_NONE && s.records[i].lost_s == 0;
 }
 
@@ -347,7 +342,7 @@ static int replace_definition(Job *j, HaOwnership *owner, const char *name, cons
         if (r > 0 || (r == 0 && str_eq(profile.last.node, job_get_core(j)->node))) {
                 profile.last.has_ended_unseen |= r > 0;
                 free(TAKE(profile.last.node));
-                r = job_ha_ownership_write_profile(j, owner, &profile, err);
+                r = TRY(job_ha_ownership_write_profile(j, owner, &profile, err));
         }
         if (r < 0)
                 return r;
@@ -421,10 +416,10 @@ static int adopt_copy(Job *j, HaOwnership *owner, const char *name, struct stora
                 TRY(check_not_renamed(job_get_core(j), id, name, uuid, err));
         is_new = !domain.is_persistent || !str_eq(copy, agreed);
         if (is_new)
-                r = domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
-                                                                  : replace_definition(j, owner, name, copy, err);
+                r = TRY(domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
+                                                                      : replace_definition(j, owner, name, copy, err));
         if (r >= 0)
-                r = job_domain_restore_history(j, name, copy, is_new, err);
+                r = TRY(job_domain_restore_history(j, name, copy, is_new, err));
         return r < 0 || str_eq(copy, agreed) ? r
                                              : record_store_text(paths, &ha_synced_record_kind, id, copy, NULL, err);
 }
@@ -444,7 +439,7 @@ static bool is_silent(Core *c, const DiskRef *n)
  */
 int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         GUEST_EACH_DISK_REF (n, &p->guest) {
                 const bool ejects =
@@ -458,9 +453,7 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
                         continue;
                 if (ejects)
                         log_warning("guest %s: ejecting %s, whose storage does not answer", name, n->volid ?: n->path);
-                if (json_add_string(json_ensure(args, "slots", json_object_new_object), n->slot,
-                                    ejects ? "eject" : "keep") < 0)
-                        return error_oom(err);
+                JSON_SET(json_ensure(args, "slots", json_empty_object), J_STRING(n->slot, ejects ? "eject" : "keep"));
         }
         if (!json_get(args, "slots"))
                 return 0;
@@ -486,12 +479,13 @@ static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char
 {
         GuestVolumeState state = { 0 };
         OpLocks holds = { 0 };
-        int r = disk->volid ? job_guest_volume_state(j, disk->volid, &state, err) : 0;
 
-        if (r >= 0 && disk->volid && op_locks_find_here(job_get_core(j), disk->volid, &holds) < 0)
+        if (disk->volid)
+                TRY(job_guest_volume_state(j, disk->volid, &state, err));
+        if (disk->volid && op_locks_find_here(job_get_core(j), disk->volid, &holds) < 0)
                 return error_oom(err);
-        if (r < 0 || state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0])
-                return r;
+        if (state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0])
+                return 0;
         if (!from)
                 from = disk->volid ?: disk->path;
         strlist_append(mirrors, from ?: "");
@@ -507,8 +501,9 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
                      struct storaged_error *err)
 {
         AUTO(freep) char *status = domain_read_file(job_get_core(j), "run", p->guest.name);
-        int r = str_set(&ret->node, job_get_core(j)->node) < 0 ? error_oom(err) : 0;
+        int r = 0;
 
+        str_assign(&ret->node, job_get_core(j)->node);
         ret->has_block_job = status && strstr(status, "<blockjob ");
         ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
         ret->is_taking_snapshot = status && domain_xml_is_taking_snapshot(status);
@@ -528,16 +523,15 @@ static int note_switch(Job *j, const DiskRef *disk, const DomainDisk *defined, c
                        struct storaged_error *err)
 {
         bool is_same;
-        int r = 0;
 
         if (!defined || !live || layer_is_stand_in(live->image))
                 return 0;
         is_same = str_eq(layer_skip_detour(live->image), layer_skip_detour(defined->image));
         if (!is_same)
-                r = note_mirror(j, disk, NULL, live->image, mirrors, err);
-        if (r >= 0 && live->mirror)
-                r = note_mirror(j, disk, is_same ? NULL : live->image, live->mirror, mirrors, err);
-        return r;
+                TRY(note_mirror(j, disk, NULL, live->image, mirrors, err));
+        if (live->mirror)
+                TRY(note_mirror(j, disk, is_same ? NULL : live->image, live->mirror, mirrors, err));
+        return 0;
 }
 
 static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p, HaLastRun *last,
@@ -569,13 +563,12 @@ static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p,
 static int note_rest(Job *j, const HaOwnership *owner, const Portable *p, bool is_changed, HaProfile *stored,
                      struct storaged_error *err)
 {
-        int r = is_changed ? job_definition_get_time(j, owner->id, stored, &stored->last.confirmed_s, err) : 0;
-
-        if (r >= 0)
-                r = take_guards_note(j, owner, p, &stored->last, err);
-        if (r >= 0 && stored->last.mirrors.n == 0 && str_set(&stored->last.node, job_get_core(j)->node) < 0)
-                return error_oom(err);
-        return r;
+        if (is_changed)
+                TRY(job_definition_get_time(j, owner->id, stored, &stored->last.confirmed_s, err));
+        TRY(take_guards_note(j, owner, p, &stored->last, err));
+        if (stored->last.mirrors.n == 0)
+                str_assign(&stored->last.node, job_get_core(j)->node);
+        return 0;
 }
 
 /*
@@ -720,25 +713,24 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(freep) char *copy = NULL;
-        int r = job_ha_definition_read(j, id, &copy, err);
+        int r = TRY(job_ha_definition_read(j, id, &copy, err));
 
-        return r < 0 || !copy ? r
-                              : record_store_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, copy, NULL, err);
+        return !copy ? r : record_store_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, copy, NULL, err);
 }
 
 int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *copy = NULL, *agreed = NULL;
         Core *c = job_get_core(j);
-        int r = record_load_text(&c->paths, &ha_synced_record_kind, id, &agreed, err);
+        int r = TRY(record_load_text(&c->paths, &ha_synced_record_kind, id, &agreed, err));
 
-        if (r >= 0 && agreed)
-                r = job_ha_definition_read(j, id, &copy, err);
+        if (agreed)
+                r = TRY(job_ha_definition_read(j, id, &copy, err));
         /*
          * Report nothing if the cluster's copy names other images by now, because the new owner may have found the
          * right ones.
          */
-        if (r >= 0 && copy && domain_xml_has_switched(agreed, copy) == 0)
+        if (copy && domain_xml_has_switched(agreed, copy) == 0)
                 incidents_check_takeover(c, name, copy);
         return r;
 }

@@ -29,7 +29,6 @@
 #include "modules/guest/inventory.h"
 #include "modules/guest-domain/module-state.h"
 #include "modules/guest/volumes.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 #define MOUNTS_MAX (16u << 20)
@@ -137,9 +136,9 @@ static int add_process(void *fingerprint, pid_t pid)
 
 static int make_fingerprint(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
-        AUTO_JSON *containers = json_object_new_array();
+        AUTO_JSON *containers = json_array();
         Fingerprint *s = data;
-        int r = containers ? guest_process_list_containers(s->root, containers) : -ENOMEM;
+        int r = guest_process_list_containers(s->root, containers);
 
         (void) is_ending;
         JSON_EACH (vmid, containers)
@@ -173,8 +172,11 @@ static void watch_qemu(Core *c)
         sd_event_source *watch = NULL;
         struct utsname host;
 
-        if (uname(&host) == 0 && str_printf(&path, "%s/usr/bin/qemu-system-%s", c->paths.root, host.machine) >= 0)
+        if (uname(&host) == 0) {
+                path = xasprintf("%s/usr/bin/qemu-system-%s", c->paths.root, host.machine);
+
                 (void) sd_event_add_inotify(c->event, &watch, path, IN_OPEN, on_opened, c);
+        }
         (void) sd_event_source_disable_unref(guest_domain_module_state(c)->running_publisher->watch);
         guest_domain_module_state(c)->running_publisher->watch = watch;
 }
@@ -217,8 +219,8 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
  */
 static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
 {
-        AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid, "owner",
-                               g->owner == GUEST_NONE ? guest_owners[GUEST_NONE].name : NULL);
+        AUTO_JSON *row = JSON_OBJECT(J_STRING("id", g->id), J_STRING("name", g->name), J_STRING("uuid", g->uuid),
+                                     J_STRING("owner", g->owner == GUEST_NONE ? guest_owners[GUEST_NONE].name : NULL));
 
         GUEST_EACH_DISK_REF (n, g) {
                 const DiskRef kept = { n->role,
@@ -236,14 +238,13 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
 
                 if ((g->owner != GUEST_NONE && !disk_ref_is_in_use(g, n)) || !is_shared(job_get_core(j), n))
                         continue;
-                r = has_lease(j, g, n, leased, err);
-                if (r < 0)
-                        return r;
-                if (r == 0 &&
-                    json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept)) < 0)
-                        return error_oom(err);
+                r = TRY(has_lease(j, g, n, leased, err));
+                if (r == 0)
+                        json_array_append(json_ensure(row, "needs", json_array), disk_ref_to_json(g, &kept));
         }
-        return json_get(row, "needs") && json_push(rows, TAKE(row)) < 0 ? error_oom(err) : 0;
+        if (json_get(row, "needs"))
+                json_array_append(rows, TAKE(row));
+        return 0;
 }
 
 static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, struct storaged_error *err)
@@ -283,14 +284,13 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList followed = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO_JSON *record = json_object_new_object(), *old = NULL;
-        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        AUTO_JSON *record = json_empty_object(), *old = NULL;
+        json_object *rows = json_ensure(record, "guests", json_array);
         Core *c = job_get_core(j);
         char boot[BOOT_ID_SIZE] = "";
 
         (void) boot_id_read(boot); /* a record without a boot id is never trusted */
-        if (!rows || json_add_string(record, "boot", boot) < 0)
-                return error_oom(err);
+        JSON_SET(record, J_STRING("boot", boot));
         if (has_guests)
                 TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err));
         TRY(job_record_read(j, &running_record_kind, c->node, &old, err));
@@ -332,7 +332,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (!membership_is_quorate(c->members) || c->is_config_unknown)
                 return 0;
         p = guest_domain_module_state(c)->running_publisher =
-                guest_domain_module_state(c)->running_publisher ?: calloc(1, sizeof(*p));
+                guest_domain_module_state(c)->running_publisher ?: xcalloc(1, sizeof(*p));
         if (!p)
                 return error_oom(err);
         watch_qemu(c);
@@ -350,7 +350,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                                          BUSY_USEC); /* an image may have been made or rebased for this start */
         }
         free(p->published);
-        p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
+        p->published = r < 0 ? NULL : xstrdup(s.text.data ?: "");
         if (r >= 0)
                 background_task_schedule(c, &publish_running_background_task,
                                          s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);

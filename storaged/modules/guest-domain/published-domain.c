@@ -27,7 +27,6 @@
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -56,7 +55,7 @@ static size_t get_size(json_object *record)
 static void drop_history(json_object *record)
 {
         if (json_get(record, "snapshots") || json_get(record, "checkpoints"))
-                (void) json_add_bool01(record, "lacks-history", true);
+                JSON_SET(record, J_BOOL01("lacks-history", true));
         for (const char *const *key = history; *key; key++)
                 json_object_object_del(record, *key);
 }
@@ -118,11 +117,12 @@ static int read_domain(Job *j, const char *name, Update *u, struct storaged_erro
         if (!str_eq(json_get_string(u->domain, "uuid"), u->uuid))
                 return error_set(err, u->uuid[0] ? -EAGAIN : -ESRCH,
                                  MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
-        u->record = TEXTS("node", c->node, "name", name, "xml", json_get_string(u->domain, "xml"));
-        if (json_add_uint(u->record, "version", domain_record_kind.version) < 0 ||
-            json_copy_members(u->record, u->domain, history) < 0 ||
-            json_add_string(u->record, "snapshots", json_get_string(u->domain, "packed")) < 0)
+        u->record = JSON_OBJECT(J_STRING("node", c->node), J_STRING("name", name),
+                                J_STRING("xml", json_get_string(u->domain, "xml")));
+        JSON_SET(u->record, J_UINT("version", domain_record_kind.version));
+        if (json_copy_members(u->record, u->domain, history) < 0)
                 return error_oom(err);
+        JSON_SET(u->record, J_STRING("snapshots", json_get_string(u->domain, "packed")));
         if (add_migrating_snapshots(c, u->uuid, u->record) < 0)
                 return error_oom(err);
         make_fit(u->record);
@@ -152,15 +152,13 @@ static bool is_ours(Job *j, json_object *record)
  * Copies the UEFI variables and TPM state into the guest's published record. If they don't fit, the snapshots and
  * checkpoints are dropped, because a guest may not boot without its firmware state.
  */
-static int set_firmware(json_object *record, json_object *from, struct storaged_error *err)
+static void set_firmware(json_object *record, json_object *from)
 {
         json_object_object_del(record, "firmware");
         if (!json_get(from, "firmware"))
-                return 0;
-        if (json_add(record, "firmware", json_object_get(json_get(from, "firmware"))) < 0)
-                return error_oom(err);
+                return;
+        json_set_or_null(record, "firmware", json_object_get(json_get(from, "firmware")));
         make_fit(record);
-        return 0;
 }
 
 static bool is_outdated(Job *j, const char *uuid, json_object *record)
@@ -189,10 +187,10 @@ static void note_outdated(Job *j, const char *uuid, json_object *record)
 
 static int write_firmware(Job *j, const char *xml, json_object *record, bool replaces, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("xml", xml);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("xml", xml));
 
-        if (json_add_bool01(args, "replace", replaces) < 0 ||
-            json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
+        JSON_SET(args, J_BOOL01("replace", replaces));
+        if (json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
                 return error_oom(err);
         return job_domain_call(j, "write-firmware", NULL, args, NULL, err);
 }
@@ -209,13 +207,13 @@ static bool may_be_reset(const Core *c, const char *name)
 /* Reads the guest's UEFI variables and TPM state from this node. *ret is set even after -EFBIG. */
 static int read_firmware(Job *j, json_object *record, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         const char *name = json_get_string(record, "name");
         const bool may_reset = may_be_reset(job_get_core(j), name);
 
-        if (json_copy_members(args, record, (const char *[]) { "xml", "firmware", NULL }) < 0 ||
-            json_add_bool01(args, "may-reset", may_reset) < 0)
+        if (json_copy_members(args, record, (const char *[]) { "xml", "firmware", NULL }) < 0)
                 return error_oom(err);
+        JSON_SET(args, J_BOOL01("may-reset", may_reset));
         TRY(job_domain_call(j, "read-firmware", NULL, args, ret, err));
         if (may_reset && !may_be_reset(job_get_core(j), name))
                 return error_set(err, -EAGAIN,
@@ -268,8 +266,8 @@ static int check_growth(Job *j, size_t old_size, json_object *record, struct sto
 
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 {
-        AUTO_JSON *record = TEXTS("xml", xml), *answer = NULL;
-        int r = record ? read_firmware(j, record, &answer, err) : error_oom(err);
+        AUTO_JSON *record = JSON_OBJECT(J_STRING("xml", xml)), *answer = NULL;
+        int r = read_firmware(j, record, &answer, err);
 
         if (r < 0)
                 /* Accept -EAGAIN, which only means that the guest is writing its firmware files right now. */
@@ -280,7 +278,7 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 /* Writes the update with the firmware's state from `firmware`, if the cluster has space for that. */
 static int write_with_firmware(Job *j, const Update *u, json_object *firmware, struct storaged_error *err)
 {
-        TRY(set_firmware(u->record, firmware, err));
+        set_firmware(u->record, firmware);
         TRY(check_growth(j, get_size(u->old), u->record, err));
         return write_update(j, u, err);
 }
@@ -350,7 +348,7 @@ static int write_or_drop_history(Job *j, const Update *u, struct storaged_error 
                 log_warning("guest %s would lose its UEFI variables and TPM state in a failover: %s",
                             json_get_string(u->record, "name"), err->text);
                 json_object_object_del(u->record, "firmware");
-                r = write_update(j, u, err);
+                r = TRY(write_update(j, u, err));
         }
         if (r >= 0)
                 copy_remember(job_get_core(j), u->uuid, u->record);
@@ -545,17 +543,21 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
         AUTO_JSON *answer = NULL;
         int r = 0;
 
-        if (json_get_bool(domain, "autostart", false) && json_add_bool01(record, "autostart", true) < 0)
-                return error_oom(err);
+        if (json_get_bool(domain, "autostart", false))
+                JSON_SET(record, J_BOOL01("autostart", true));
         if (domain_has_firmware_state(xml))
                 r = read_firmware(j, record, &answer, err);
         if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
                 return error_oom(err);
         /* Skip the firmware files while the guest is writing them. The task's next run sees that change. */
-        if (r == -EAGAIN)
-                return set_firmware(record, is_ours(j, old) ? old : NULL, err);
-        if (r >= 0 && get_size(record) + get_size(answer) <= free_bytes)
-                return set_firmware(record, answer, err);
+        if (r == -EAGAIN) {
+                set_firmware(record, is_ours(j, old) ? old : NULL);
+                return 0;
+        }
+        if (r >= 0 && get_size(record) + get_size(answer) <= free_bytes) {
+                set_firmware(record, answer);
+                return 0;
+        }
         if (answer || r < 0)
                 log_warning("guest %s could not be recovered with its UEFI variables and TPM state: %s",
                             json_get_string(record, "name"), r < 0 ? err->text : "the cluster has no room for them");
@@ -676,8 +678,8 @@ static int is_released(Job *j, json_object *known, struct storaged_error *err)
 /* Returns a number that changes with the guest's autostart link, and with the firmware files that `row` names. */
 static uint64_t stat_other_files(const Core *c, const char *name, json_object *row)
 {
-        AUTO(freep) char *link = NULL;
-        uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_query(c, "etc", link).inode;
+        AUTO(freep) char *link = xasprintf("autostart/%s", name);
+        uint64_t sum = domain_query(c, "etc", link).inode;
 
         JSON_EACH (path, json_get(row, "paths")) {
                 FsSeen seen;
@@ -690,8 +692,7 @@ static uint64_t stat_other_files(const Core *c, const char *name, json_object *r
 static int publish_one(Job *j, Round *round, const char *name, struct storaged_error *err)
 {
         const FsSeen seen = domain_query_all(job_get_core(j), name);
-        json_object *known = json_get(round->before, name),
-                    *row = json_ensure(round->after, name, json_object_new_object);
+        json_object *known = json_get(round->before, name), *row = json_ensure(round->after, name, json_empty_object);
         const uint64_t beside = stat_other_files(job_get_core(j), name, known);
         const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
         const bool is_missing = json_get(known, "uuid") && !sorted_has(&round->uuids, json_get_string(known, "uuid"));
@@ -730,7 +731,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         AUTO(round_deinit)
-        Round round = { json_object_get(guest_domain_module_state(c)->published_domains), json_object_new_object() };
+        Round round = { json_object_get(guest_domain_module_state(c)->published_domains), json_empty_object() };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
 
@@ -739,7 +740,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
                 r = job_in_io_thread(j, list_records, &round.uuids, err);
         strlist_sort(&round.uuids);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = publish_one(j, &round, names.items[i], err);
+                TRY(publish_one(j, &round, names.items[i], err));
         if (r < 0)
                 return r;
         json_object_put(guest_domain_module_state(c)->published_domains);

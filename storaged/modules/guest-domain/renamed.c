@@ -14,7 +14,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/guest-domain/record-kinds.h"
 #include "modules/guest-domain/switch.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 
 typedef struct Rename {
@@ -41,17 +41,15 @@ static void rename_deinit(Rename *m)
 
 static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, struct storaged_error *err)
 {
-        return job_volume_by_id(j, (VolumeCall) { op, .is_patient = true }, volid, json_object_new_object(), ret, err);
+        return job_volume_by_id(j, (VolumeCall) { op, .is_patient = true }, volid, json_empty_object(), ret, err);
 }
 
 static int list_owned(Job *j, const Rename *m, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(m->volume, strcspn(m->volume, ":"));
+        AUTO(freep) char *storage = xstrndup(m->volume, strcspn(m->volume, ":"));
 
-        if (!storage)
-                return error_oom(err);
         return job_volume_by_id(j, (VolumeCall) { VOLUME_LIST, .is_patient = true }, storage,
-                                json_with(json_object_new_object(), "vmid", json_object_new_uint64(m->vmid)), ret, err);
+                                JSON_OBJECT(J_UINT("vmid", m->vmid)), ret, err);
 }
 
 int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guests, struct storaged_error *err)
@@ -94,7 +92,7 @@ static int is_candidate(Job *j, const Rename *m, const char *volid, struct stora
 static int switch_guests(Job *j, const Rename *m, const char *to, struct storaged_error *err)
 {
         AUTO_JSON *path = NULL;
-        int r = ask(j, VOLUME_PATH, to, &path, err);
+        int r = TRY(ask(j, VOLUME_PATH, to, &path, err));
         const GuestSwitch pair = { m->volume, to, json_get_string(path, "path"), .with_snapshots = true };
 
         JSON_EACH (row, m->guests) {
@@ -123,9 +121,7 @@ static int follow(Job *j, const Rename *m, struct storaged_error *err)
         JSON_EACH (row, rows) {
                 const char *volid = json_get_string(row, "volid");
 
-                r = strlist_has(&m->before, volid) ? 0 : is_candidate(j, m, volid, err);
-                if (r < 0)
-                        return r;
+                r = TRY(strlist_has(&m->before, volid) ? 0 : is_candidate(j, m, volid, err));
                 if (r > 0) {
                         to = volid;
                         n++;
@@ -157,8 +153,9 @@ static int reconcile_rename(Job *j, void *volid, struct storaged_error *err)
 
 void rename_reconcile_later(Core *c, const char *volid)
 {
-        char *copy = volid && !c->is_stopping && !background_task_has(c, &rename_background_task, volid) ? strdup(volid)
-                                                                                                         : NULL;
+        char *copy = volid && !c->is_stopping && !background_task_has(c, &rename_background_task, volid)
+                             ? xstrdup(volid)
+                             : NULL;
 
         if (copy)
                 /* If the task can't be added, the next start of storaged tries again. */

@@ -7,6 +7,7 @@
 #include "core/job/record.h"
 #include "core/volume/state.h"
 #include "modules/guest-domain/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
 
@@ -114,8 +115,8 @@ static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
 
         if (s->has_run || !s->managed_name)
                 return !s->has_run && with_files;
-        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, s->managed_name) < 0 ||
-               fs_exists(path) != 0;
+        path = xasprintf("%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, s->managed_name);
+        return fs_exists(path) != 0;
 }
 
 int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err)
@@ -144,12 +145,12 @@ typedef struct VolumeChange {
         bool writes;
 } VolumeChange;
 
-static int set_tenure(Saved *s, const char *volid, Tenure tenure)
+static void set_tenure(Saved *s, const char *volid, Tenure tenure)
 {
-        s->leases = s->leases ?: json_object_new_object();
-        s->generations = s->generations ?: json_object_new_object();
-        TRY(json_add_uint(s->leases, volid, tenure.since_s));
-        return json_add_uint(s->generations, volid, tenure.generation);
+        s->leases = s->leases ?: json_empty_object();
+        s->generations = s->generations ?: json_empty_object();
+        JSON_SET(s->leases, J_UINT(volid, tenure.since_s));
+        JSON_SET(s->generations, J_UINT(volid, tenure.generation));
 }
 
 /*
@@ -169,7 +170,7 @@ static int apply(Saved *s, const VolumeChange *change)
                 return 0;
         if (i == s->snapshots.n) {
                 if (change->writes)
-                        TRY(set_tenure(s, change->volid, (Tenure) { 0 }));
+                        set_tenure(s, change->volid, (Tenure) { 0 });
                 else
                         strlist_append(&s->snapshots, change->snapshot);
                 return 1;
@@ -213,15 +214,14 @@ int saved_note_change(const Core *c, const char *volid, const char *except, stru
 int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
                         struct storaged_error *err)
 {
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = xasprintf("%s@%s", volid, snapshot);
 
-        name = xasprintf("%s@%s", volid, snapshot);
         return note_change(c, &(VolumeChange) { volid, .snapshot = name, .writes = is_rollback }, err);
 }
 
 /* --- recording that a guest was saved or started */
 
-int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec)
+void saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec)
 {
         if (s->has_run) {
                 s->is_superseded = false;
@@ -234,12 +234,12 @@ int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint
         s->time = time_usec / USEC_PER_SEC;
         s->time_usec = time_usec;
         s->has_run = s->is_restored = false;
-        return str_set(&s->managed_name, fingerprint->n > 0 && !s->is_superseded ? name : NULL);
+        str_assign(&s->managed_name, fingerprint->n > 0 && !s->is_superseded ? name : NULL);
 }
 
-int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
+void saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
 {
-        return set_tenure(s, v->volid, volume_get_tenure(v, node));
+        set_tenure(s, v->volid, volume_get_tenure(v, node));
 }
 
 /*

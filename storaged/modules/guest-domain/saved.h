@@ -54,8 +54,8 @@ int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, 
  * Records that the guest's memory was saved. `time_usec` is 0 if the caller then calls saved_add_lease() for each
  * volume.
  */
-int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec);
-int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node);
+void saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec);
+void saved_add_lease(Saved *s, const VolumeRecords *v, const char *node);
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted);
 /*
  * Returns whether the node keeps the volume's lease after the guest has ended, because the guest's saved memory needs

@@ -38,8 +38,7 @@ int job_stranded_list(Job *j, json_object **ret, struct storaged_error *err)
 
         TRY(job_stranded_collect(j, &guests, err));
         INVENTORY_EACH (g, &guests)
-                if (json_push(rows, guest_to_json(g)) < 0)
-                        return error_oom(err);
+                json_array_append(rows, guest_to_json(g));
         *ret = TAKE(rows);
         return 0;
 }

@@ -14,7 +14,6 @@
 #include "modules/guest-domain/incidents.h"
 #include "modules/guest-domain/record-kinds.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 #define NAME_SIZE 128
@@ -29,7 +28,8 @@ static const char *make_name(const char *uuid, const char *node, char ret[static
 int job_superseded_take(Job *j, const Guest *g, json_object *record, const char *xml, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        AUTO_JSON *note = TEXTS("node", g->node, "name", g->name, "uuid", g->uuid, "to", c->node, "xml", xml);
+        AUTO_JSON *note = JSON_OBJECT(J_STRING("node", g->node), J_STRING("name", g->name), J_STRING("uuid", g->uuid),
+                                      J_STRING("to", c->node), J_STRING("xml", xml));
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         char name[NAME_SIZE];
 
@@ -123,7 +123,7 @@ static int undefine(Job *j, json_object *note, json_object *record, struct stora
         int r = has_successor(j, note, record, err);
 
         if (r > 0)
-                r = job_domain_get(j, name, &d, err);
+                r = TRY(job_domain_get(j, name, &d, err));
         if (r < 0 || !str_eq(d.uuid, json_get_string(note, "uuid")))
                 return r;
         TRY(job_definition_set_aside(j, "recovered", name, err));

@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <systemd/sd-id128.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -48,7 +49,7 @@ static int read_conf(Core *c, void *data, struct storaged_error *err)
         int r = guests_find_node(&c->paths, GUESTS_READ, e->vmid, c->node, e->node, &kind);
 
         if (r >= 0)
-                r = str_printf(&e->path, "%s/nodes/%s/%s/%u.conf", c->paths.cluster, e->node, kind, e->vmid);
+                e->path = xasprintf("%s/nodes/%s/%s/%u.conf", c->paths.cluster, e->node, kind, e->vmid);
         if (r >= 0)
                 r = fs_read_file(e->path, GUESTCONF_SIZE_MAX, &e->text, &e->len);
         if (r >= 0)
@@ -105,7 +106,7 @@ static int rewrite(Core *c, void *data, struct storaged_error *err)
         AUTO(guest_deinit) Guest conf = { 0 };
         bool is_changed = false;
         Edit *e = data;
-        int r = read_conf(c, e, err);
+        int r = TRY(read_conf(c, e, err));
 
         for (size_t i = 0; r >= 0 && i < e->n; i++) {
                 r = apply(e, &e->pairs[i], err);
@@ -150,24 +151,23 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
         uint64_t deadline = now_usec() + LOCK_WAIT_BRIEF_USEC;
         AUTO(freep) char *path = NULL;
         AUTO(closep) int fd = -EBADF;
-        int r = g->is_container ? str_printf(&path, "%s/run/lock/lxc/pve-config-%u.lock", root, vmid)
-                                : str_printf(&path, "%s/run/lock/qemu-server/lock-%u.conf", root, vmid);
 
-        if (r < 0)
-                return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (g->is_container)
+                path = xasprintf("%s/run/lock/lxc/pve-config-%u.lock", root, vmid);
+        else
+                path = xasprintf("%s/run/lock/qemu-server/lock-%u.conf", root, vmid);
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644);
         if (fd < 0) /* without Proxmox VE there is no such directory */
                 return errno == ENOENT ? 0 : error_set(err, -errno, MSG(CANNOT_OPEN, "can't open %s: %m"), path);
-        while (r >= 0 && flock(fd, LOCK_EX | LOCK_NB) < 0)
-                r = now_usec() < deadline
+        while (flock(fd, LOCK_EX | LOCK_NB) < 0)
+                TRY(now_usec() < deadline
                             ? job_sleep(j, LOCK_RETRY_USEC, err)
                             : error_set(err, -EBUSY,
                                         MSG(GUEST_LOCKED_TASK_PVE,
                                             "guest %u is locked by a task of Proxmox VE: try again later"),
-                                        vmid);
-        if (r >= 0)
-                *ret_fd = TAKE_FD(fd);
-        return r;
+                                        vmid));
+        *ret_fd = TAKE_FD(fd);
+        return 0;
 }
 
 /* --- reading and changing the definition of a libvirt guest */
@@ -193,7 +193,7 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
 
         assert(g->is_persistent);
         for (size_t i = 0; i < n; i++) {
-                json_object *row = json_push_object(json_ensure(args, "pairs", json_object_new_array));
+                json_object *row = json_push_object(json_ensure(args, "pairs", json_array));
 
                 JSON_SET(row, J_STRING("from", pairs[i].from), J_STRING("to", pairs[i].to),
                          J_STRING("path", pairs[i].to_path), J_STRING("format", pairs[i].format));

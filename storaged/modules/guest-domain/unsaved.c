@@ -21,7 +21,7 @@
 #include "modules/guest-domain/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 #define RESERVE "/libvirt-reserve"
 #define RESERVE_BYTES (1 << 20)
@@ -34,9 +34,8 @@ static int fill_reserve(Core *c, void *data, struct storaged_error *err)
         AUTO(closep) int fd = -EBADF;
         off_t size;
 
-        (void) data;
-        if (str_printf(&path, "%s" RESERVE, c->paths.lib) < 0)
-                return error_oom(err);
+        (void) data, (void) err;
+        path = xasprintf("%s" RESERVE, c->paths.lib);
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
         size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
         while (size >= 0 && size < RESERVE_BYTES && posix_fallocate(fd, size, RESERVE_STEP) == 0)
@@ -58,10 +57,13 @@ static bool is_noted(const Core *c, const char *name, const char *key)
 
 static void note(const Core *c, const char *name, const char *key, uint64_t mtime_ns)
 {
-        AUTO_JSON *record = json_object_new_object();
+        AUTO_JSON *record = json_empty_object();
 
-        if (mtime_ns > 0 && !is_noted(c, name, key) && json_add_uint(record, key, mtime_ns) >= 0)
+        if (mtime_ns > 0 && !is_noted(c, name, key)) {
+                JSON_SET(record, J_UINT(key, mtime_ns));
+
                 (void) record_store(&c->paths, &stored_definition_record_kind, name, record, FENCE_NONE, NULL);
+        }
 }
 
 /*
@@ -105,7 +107,7 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
         if (!stored || !d.is_persistent || domain_xml_has_switched(stored, d.xml) == 0)
                 return 0;
         reserve = xasprintf("%s" RESERVE, job_get_core(j)->paths.lib);
-        if (!(args = TEXTS("reserve", reserve)))
+        if (!(args = JSON_OBJECT(J_STRING("reserve", reserve))))
                 return error_oom(err);
         outdated_note_switch(job_get_core(j), &d, stored);
         r = job_domain_call(j, "domain-save", name, args, NULL, err);
@@ -234,8 +236,8 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
                 return 0;
         if (!may_lag(c, name))
                 return job_in_io_thread(j, fill_reserve, NULL, err);
-        copy = strdup(name);
-        return !copy || background_task_add(c, &save_background_task, name, copy) == -ENOMEM ? error_oom(err) : 0;
+        copy = xstrdup(name);
+        return background_task_add(c, &save_background_task, name, copy) == -ENOMEM ? error_oom(err) : 0;
 }
 
 void unsaved_note_end(const Core *c, const SeenRun *seen)

@@ -34,7 +34,7 @@ static int open_agent(Core *c, enum guest_agent agent, struct storaged_error *er
         int r;
 
         guest_module_state(c)->agents =
-                guest_module_state(c)->agents ?: calloc(1, sizeof(*guest_module_state(c)->agents));
+                guest_module_state(c)->agents ?: xcalloc(1, sizeof(*guest_module_state(c)->agents));
         if (!guest_module_state(c)->agents)
                 return error_oom(err);
         if (guest_module_state(c)->agents->of[agent].pool)
@@ -58,12 +58,12 @@ void guest_agents_end(Core *c)
  * Adds the guest's description to a call to a helper program. Its disk references are left out, because they may be
  * many, and the helpers can find them out themselves.
  */
-static int add_guest(json_object *call, const Guest *guest)
+static void add_guest(json_object *call, const Guest *guest)
 {
         Guest bare = *guest;
 
         bare.disk_refs.n = 0;
-        return json_add_new(call, "guest", guest_to_json(&bare));
+        JSON_SET(call, J_VALUE("guest", json_checked(guest_to_json(&bare))));
 }
 
 /* Tells whether an operation only reads. A stopped job does not wait for such a call, as libvirtd may hang. */
@@ -85,15 +85,16 @@ static bool only_reads(enum guest_agent agent, const char *op)
 static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, HelperCall call, json_object **ret,
                       struct storaged_error *err)
 {
-        AUTO_JSON *all = json_object_new_object();
+        AUTO_JSON *all = json_empty_object();
         AUTO(freep) char *subject = NULL, *step = NULL;
         const char *id = guest ? guest->id : NULL;
         Core *c = job_get_core(j);
 
         TRY(open_agent(c, agent, err));
         JSON_SET(all, J_STRING("root", c->paths.root));
-        if ((guest && add_guest(all, guest) < 0) || json_add(all, "args", json_object_get(call.args)) < 0)
-                return error_oom(err);
+        if (guest)
+                add_guest(all, guest);
+        JSON_SET(all, J_VALUE("args", json_object_get(call.args)));
         if (id) {
                 subject = xasprintf("guest %s", id);
                 step = xasprintf("asking %s", subject);
@@ -142,8 +143,10 @@ int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, j
         AUTO_JSON *owned = args;
         int r;
 
-        if (!owned || (hold && json_add_bool01(owned, "hold", true) < 0))
+        if (!owned)
                 return error_oom(err);
+        if (hold)
+                JSON_SET(owned, J_BOOL01("hold", true));
         r = pass_fault_point(guest, "before", op, err);
         if (r >= 0)
                 r = call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, call, ret, err);
@@ -168,14 +171,13 @@ int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_objec
 int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
             struct storaged_error *err)
 {
-        AUTO_JSON *request = json_object_new_object();
+        AUTO_JSON *request = json_empty_object();
         const HelperCall call = {
                 .op = "qmp", .args = request, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
         };
 
         JSON_SET(request, J_STRING("command", command), J_BOOL01("hold", hold));
-        if (json_add(request, "arguments", json_object_get(args)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        json_set_or_null(request, "arguments", json_object_get(args));
         return call_agent(j, AGENT_QEMU, guest, call, ret, err);
 }
 

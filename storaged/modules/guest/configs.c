@@ -156,11 +156,11 @@ static int remember(struct GuestCache *cache, const SharedList *l, Item *item)
 static int list_files(const Paths *p, Reading *g)
 {
         GuestStamp stamp;
-        int r = guest_files_get_stamp(p, &stamp);
+        int r = TRY(guest_files_get_stamp(p, &stamp));
 
-        if (r < 0 || (g->list && memcmp(&stamp, &g->list->stamp, sizeof(stamp)) == 0))
+        if (g->list && memcmp(&stamp, &g->list->stamp, sizeof(stamp)) == 0)
                 return r;
-        g->newer = list_share(calloc(1, sizeof(*g->newer)));
+        g->newer = list_share(xcalloc(1, sizeof(*g->newer)));
         if (!g->newer)
                 return -ENOMEM;
         r = stamp.changes > 0 ? guest_files_list_versions(p, &stamp, &g->newer->files) : -EOPNOTSUPP;
@@ -181,9 +181,8 @@ static int list_run(Core *c, void *data, struct storaged_error *err)
                                  c->paths.cluster, fs_strerror(r));
         if ((g->newer ?: g->list)->files.files.n == 0)
                 return 0;
-        r = str_printf(&path, "%s/mapping/directory.cfg", c->paths.cluster);
-        if (r >= 0)
-                r = fs_read_file(path, GUESTCONF_SIZE_MAX, &g->mappings.data, &g->mappings.len);
+        path = xasprintf("%s/mapping/directory.cfg", c->paths.cluster);
+        r = fs_read_file(path, GUESTCONF_SIZE_MAX, &g->mappings.data, &g->mappings.len);
         return r < 0 && r != -ENOENT
                        ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path ?: "a file", fs_strerror(r))
                        : 0;
@@ -257,8 +256,8 @@ static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_er
                 if (is_wanted(g, file->node) && !is_current(cache, g->list, file, now))
                         b->items[b->n++].file = *file;
         }
-        r = b->n > 0 ? job_in_io_thread(j, read_run, b, err) : 0;
-        for (Item *item = b->items; r >= 0 && item < b->items + b->n; item++) {
+        r = TRY(b->n > 0 ? job_in_io_thread(j, read_run, b, err) : 0);
+        for (Item *item = b->items; item < b->items + b->n; item++) {
                 r = item->result < 0 && item->result != -ENOENT ? item->result : remember(cache, g->list, item);
                 if (r < 0)
                         return report(&item->file, r, err);
@@ -287,7 +286,7 @@ static int add_guest(const Text *mappings, const GuestFile *file, const Cached *
 {
         AUTO(guest_deinit)
         Guest g = { .vmid = file->vmid,
-                    .node = strdup(e->node),
+                    .node = xstrdup(e->node),
                     .is_container = file->is_container,
                     .owner = is_pve || file->is_container ? GUEST_PVE : GUEST_QEMU };
 
@@ -346,12 +345,10 @@ int job_read_configs_naming(Job *j, const char *node, const char *volid, Invento
         int r;
 
         if (!guest_module_state(c)->guests &&
-            !(guest_module_state(c)->guests = calloc(1, sizeof(*guest_module_state(c)->guests))))
+            !(guest_module_state(c)->guests = xcalloc(1, sizeof(*guest_module_state(c)->guests))))
                 return error_oom(err);
         g.list = list_share(guest_module_state(c)->guests->list);
-        r = job_in_io_thread(j, list_run, &g, err);
-        if (r < 0)
-                return r;
+        r = TRY(job_in_io_thread(j, list_run, &g, err));
         if (g.newer) {
                 list_release(g.list);
                 g.list = TAKE(g.newer);

@@ -8,6 +8,7 @@
 #include "api/hidden.h"
 #include "base/macro.h"
 #include "modules/guest/domain/definitions.h"
+#include "wire/json-literal.h"
 
 static enum disk_right judge_owner(const Request *r, const Guest *g)
 {
@@ -24,15 +25,13 @@ static enum disk_right judge_owner(const Request *r, const Guest *g)
         return DISK_RIGHT_NONE;
 }
 
-static int add_disk(json_object *rights, const DiskRef *disk, enum disk_right right)
+static void add_disk(json_object *rights, const DiskRef *disk, enum disk_right right)
 {
         for (size_t i = 0; i <= disk->aliases.n; i++) {
                 const char *volid = i > 0 ? disk->aliases.items[i - 1] : disk->volid;
 
-                if (json_add_uint(rights, volid, MAX(right, json_get_uint(rights, volid, DISK_RIGHT_NONE))) < 0)
-                        return -ENOMEM;
+                JSON_SET(rights, J_UINT(volid, MAX(right, json_get_uint(rights, volid, DISK_RIGHT_NONE))));
         }
-        return 0;
 }
 
 static int find(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -42,14 +41,13 @@ static int find(Job *j, void *request, json_object **ret, struct storaged_error 
         int n = job_add_recorded_domains(j, &guests, err);
 
         (void) ret;
-        r->disk_rights = json_object_new_object();
+        r->disk_rights = json_empty_object();
         INVENTORY_EACH (g, &guests) {
                 const enum disk_right right = judge_owner(r, g);
 
                 GUEST_EACH_DISK_REF (disk, g)
-                        if (disk->volid && disk_ref_get_lease(g, disk) == DISK_REF_LEASE_TAKE &&
-                            add_disk(r->disk_rights, disk, right) < 0)
-                                return error_oom(err);
+                        if (disk->volid && disk_ref_get_lease(g, disk) == DISK_REF_LEASE_TAKE)
+                                add_disk(r->disk_rights, disk, right);
         }
         /*
          * A failed lookup is an error only if NoAccess applies to the caller. Otherwise an unknown owner just grants no

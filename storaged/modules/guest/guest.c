@@ -56,7 +56,7 @@ int guests_add_users(const Inventory *v, const char *storage, const char *node, 
                 AUTO_JSON *summary = is_user ? guest_to_summary(g) : NULL;
 
                 if (summary && note_summary(seen, summary))
-                        TRY(json_push(rows, TAKE(summary)));
+                        json_array_append(rows, TAKE(summary));
         }
         return 0;
 }
@@ -107,7 +107,7 @@ int job_guests_write_here(Job *j, const InventoryQuery *q, StrBuf *text, struct 
  */
 static int add_formats(const Guest *g, const char *volid, json_object *use)
 {
-        json_object *names = json_ensure(use, "formats", json_object_new_array);
+        json_object *names = json_ensure(use, "formats", json_array);
         uint32_t formats = UINT32_MAX;
 
         if (!names)
@@ -137,7 +137,10 @@ static json_object *make_use(const Guest *g, const char *volid)
 
         GUEST_EACH_DISK_REF (other, g)
                 is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && disk_ref_is_on(other, volid);
-        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0)
+        if (!row)
+                return NULL;
+        JSON_SET(use, J_BOOL01("running", is_disk && n->is_attached));
+        if (add_formats(g, volid, use) < 0)
                 return NULL;
         JSON_SET(use, J_IF(is_in_snapshot, J_BOOL01("is_in_snapshot", true)),
                  J_IF(is_disk, J_VALUE("disk", TAKE(row))));
@@ -148,12 +151,10 @@ static json_object *make_use(const Guest *g, const char *volid)
 
 static json_object *make_no_use(void)
 {
-        AUTO_JSON *use = json_object_new_object();
+        AUTO_JSON *use = JSON_OBJECT(J_STRING("owner", guest_owners[GUEST_NONE].name));
 
-        return json_add_string(use, "owner", guest_owners[GUEST_NONE].name) < 0 ||
-                               json_add_bool01(use, "running", false) < 0
-                       ? NULL
-                       : TAKE(use);
+        JSON_SET(use, J_BOOL01("running", false));
+        return TAKE(use);
 }
 
 /*
@@ -190,9 +191,8 @@ static int add_follower(const Guest *first, const Guest *g, const char *volid, j
                         err, -EBUSY,
                         MSG(VOLUME_ALSO_USED_GUEST, "volume '%s' is also used by guest %s, which is locked (%s)"),
                         volid, g->id, g->lock);
-        return json_push(json_ensure(use, "followers", json_object_new_array), make_use(g, volid)) < 0
-                       ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"))
-                       : 0;
+        json_array_append(json_ensure(use, "followers", json_array), make_use(g, volid));
+        return 0;
 }
 
 int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err)

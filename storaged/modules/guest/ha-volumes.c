@@ -17,14 +17,14 @@ typedef struct Search {
         Inventory *inventory;
 } Search;
 
-static int add_volume(const Search *s, int resource, const char *volid)
+static void add_volume(const Search *s, int resource, const char *volid)
 {
         const HaSection *section = s->store->policy.resources[resource].section;
         const HaRecord *record = &s->store->records[resource];
         HaVolume *added;
 
         if (s->query->volid ? !volid_is_same(volid, s->query->volid) : !volid_is_on(volid, s->query->storage))
-                return 0;
+                return;
         VEC_APPEND(&s->inventory->ha_volumes, (HaVolume) { 0 });
         added = &s->inventory->ha_volumes.items[s->inventory->ha_volumes.n - 1];
         added->is_of_unit = section->type == HA_TYPE_UNIT;
@@ -34,7 +34,7 @@ static int add_volume(const Search *s, int resource, const char *volid)
         str_assign(&added->volid, volid);
         str_assign(&added->resource, section->id);
         str_assign(&added->name, ha_resource_get_name(section));
-        return str_set(&added->owner, record->owner == HA_NONE ? "" : s->store->policy.nodes[record->owner]);
+        str_assign(&added->owner, record->owner == HA_NONE ? "" : s->store->policy.nodes[record->owner]);
 }
 
 static int search(Core *c, void *data, struct storaged_error *err)
@@ -51,8 +51,7 @@ static int search(Core *c, void *data, struct storaged_error *err)
                 if (section->type != HA_TYPE_UNIT)
                         TRY(ha_profile_load(&c->paths, section->id, &profile, err));
                 for (size_t k = 0; k < volumes->n; k++)
-                        if (add_volume(s, i, volumes->items[k]) < 0)
-                                return error_oom(err);
+                        add_volume(s, i, volumes->items[k]);
         }
         return 0;
 }
@@ -86,8 +85,8 @@ static int list_domains(Job *j, enum ha_domains which, StrList *uuids, struct st
                 if (section->type != HA_TYPE_UNIT &&
                     (section->request == HA_REQUEST_IGNORED) == (which == DOMAINS_IGNORED))
                         r = job_ha_uuid_read(j, section->id, &uuid, err);
-                if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
-                        r = error_oom(err);
+                if (uuid.text[0])
+                        strlist_append(uuids, uuid.text);
         }
         strlist_sort(uuids);
         return r;

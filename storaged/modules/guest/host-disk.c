@@ -13,33 +13,33 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/str.h"
-#include "base/try.h"
 
 static const char *last_part(const char *absolute)
 {
         return strrchr(absolute, '/') + 1;
 }
 
-int host_disk_find(const char *root, const char *path, char **name)
+void host_disk_find(const char *root, const char *path, char **name)
 {
         AUTO(freep) char *link = NULL, *partition = NULL, *slaves = NULL, *device = NULL, *disk = NULL;
         AUTO(globfree) glob_t below = { 0 };
 
         if (!str_skip(path, "/dev/"))
-                return 0;
+                return;
         link = xasprintf("%s%s", root, path);
         device = realpath(link, NULL);
         if (!device)
-                return 0;
+                return;
         partition = xasprintf("%s/sys/class/block/%s/partition", root, last_part(device));
         slaves = xasprintf("%s/sys/block/%s/slaves/*", root, last_part(device));
         disk = realpath(partition, NULL);
         if (disk) { /* a partition: cut a path such as …/sdb/sdb1/partition down to its disk */
                 *strrchr(disk, '/') = '\0';
                 *strrchr(disk, '/') = '\0';
-                return str_set(name, last_part(disk));
+                str_assign(name, last_part(disk));
+                return;
         }
-        return str_set(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
+        str_assign(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
 }
 
 static bool is_built_on(const char *root, const char *device, const char *name)
@@ -69,26 +69,28 @@ bool host_disk_is_built_on(const char *root, const char *path, const char *name)
 /* Returns the first line of a disk's sysfs attribute, or NULL. */
 static char *read_attribute(const char *root, const char *disk, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/sys/class/block/%s/%s", root, disk, name);
         char *text = NULL;
 
-        if (str_printf(&path, "%s/sys/class/block/%s/%s", root, disk, name) >= 0 &&
-            fs_read_file(path, 4096, &text, NULL) >= 0)
+        if (fs_read_file(path, 4096, &text, NULL) >= 0)
                 text[strcspn(text, "\n")] = '\0';
         return text;
 }
 
-int host_disk_identify(const char *root, const char *path, char **id)
+void host_disk_identify(const char *root, const char *path, char **id)
 {
         AUTO(freep) char *link = NULL, *device = NULL, *disk = NULL, *uuid = NULL, *part = NULL, *wwid = NULL;
 
-        TRY(host_disk_find(root, path, &disk));
+        host_disk_find(root, path, &disk);
         link = xasprintf("%s%s", root, path);
         if (!disk || !(device = realpath(link, NULL)))
-                return 0;
+                return;
         uuid = read_attribute(root, last_part(device), "dm/uuid");
-        if (uuid && !str_skip(uuid, "mpath-"))
-                return uuid[0] ? str_set(id, uuid) : 0;
+        if (uuid && !str_skip(uuid, "mpath-")) {
+                if (uuid[0])
+                        str_assign(id, uuid);
+                return;
+        }
         part = read_attribute(root, last_part(device), "partition");
         wwid = read_attribute(root, disk, "device/wwid");
         if (!wwid)
@@ -97,5 +99,6 @@ int host_disk_identify(const char *root, const char *path, char **id)
          * Ignore a WWID of the type t10, which is the vendor's own text, and may be the same for the local disks of all
          * nodes.
          */
-        return wwid && !str_skip(wwid, "t10.") ? str_printf(id, "%s/%s", wwid, part ?: "0") : 0;
+        if (wwid && !str_skip(wwid, "t10."))
+                *id = xasprintf("%s/%s", wwid, part ?: "0");
 }

@@ -143,7 +143,7 @@ static enum in_use_verdict judge_switch(const Guest *g, const DiskRef *n, const 
                 return refuse(g, n, volid, n->pinned ?: g->pinned, err);
         if (g->vmid == 0 || !n->is_configured || volid_is_same(n->volid, volid))
                 return IN_USE_SWITCH;
-        (void) str_printf(&alias, PUBLIC_MSG(DO_USE_ALIAS, "it knows it as '%s'; use that id", volume), n->volid);
+        alias = xasprintf(PUBLIC_MSG(DO_USE_ALIAS, "it knows it as '%s'; use that id", volume), n->volid);
         return refuse(g, n, volid, alias ?: MSG(KNOWS_ANOTHER_ID, "it knows it by another id"), err);
 }
 
@@ -199,8 +199,8 @@ static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const DiskRef
 
         if (n->is_readonly && intent < IN_USE_FREE)
                 return IN_USE_PASS;
-        (void) str_printf(&why, "its disk is the snapshot %s; %s", volid_get_file_name(n->volid),
-                          n->is_readonly ? "detach that first" : GUEST_LEAVE_SNAPSHOT);
+        why = xasprintf("its disk is the snapshot %s; %s", volid_get_file_name(n->volid),
+                        n->is_readonly ? "detach that first" : GUEST_LEAVE_SNAPSHOT);
         return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
 }
 
@@ -451,7 +451,7 @@ static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, In
  */
 static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
         AUTO_JSON *fenced = NULL;
 
         INVENTORY_EACH (g, v) {

@@ -76,9 +76,9 @@ int inventory_add_json(Inventory *v, json_object *guests)
 
 bool inventory_has_file(const Core *c, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, name);
 
-        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+        return access(path, F_OK) == 0;
 }
 
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node)
@@ -165,7 +165,7 @@ static void asking_deinit(Asking *a)
         inventory_deinit(&a->running);
 }
 
-static int choose_nodes(const Core *c, Asking *a)
+static void choose_nodes(const Core *c, Asking *a)
 {
         const InventoryQuery *q = a->query;
         char id[STORAGE_ID_MAX] = "";
@@ -173,22 +173,22 @@ static int choose_nodes(const Core *c, Asking *a)
         const StorageConfig *s;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = strlist_adds(&a->answered, c->node);
+
+        strlist_append(&a->answered, c->node);
 
         if (q->volid)
                 (void) volid_split(q->volid, id, &volname, NULL);
         s = config_find(c->config, q->storage ?: id);
         a->is_shared = !s || s->is_shared || q->node;
-        for (const Member *m = members; r >= 0 && a->is_shared && m < members + n; m++) {
+        for (const Member *m = members; a->is_shared && m < members + n; m++) {
                 if (m->is_local || (q->node && !str_eq(m->name, q->node)))
                         continue;
                 const bool lacks_storage = s && s->nodes.n > 0 && !strlist_has(&s->nodes, m->name);
                 if (!q->node && lacks_storage)
-                        r = strlist_adds(&a->absent, m->name);
+                        strlist_append(&a->absent, m->name);
                 else if (m->is_online)
-                        r = strlist_adds(&a->nodes, m->name);
+                        strlist_append(&a->nodes, m->name);
         }
-        return r;
 }
 
 /*
@@ -201,16 +201,15 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         int r = 0;
 
         a->absent = STRLIST_INIT;
-        for (size_t i = 0; r >= 0 && i < absent.n; i++) {
+        for (size_t i = 0; i < absent.n; i++) {
                 AUTO(inventory_deinit) Inventory confs = { 0 };
                 const char *node = absent.items[i];
 
-                r = a->query->volid ? job_read_configs(j, node, &confs, err) : 0;
-                if (r >= 0)
-                        strlist_append(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
-                                               ? &a->nodes
-                                               : &a->absent,
-                                       node);
+                r = TRY(a->query->volid ? job_read_configs(j, node, &confs, err) : 0);
+                strlist_append(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
+                                       ? &a->nodes
+                                       : &a->absent,
+                               node);
         }
         return r;
 }
@@ -220,12 +219,10 @@ static int add_running(Job *j, Asking *a, const char *node, int error)
 {
         AUTO_JSON *rows = job_running_stand_in(j, node, error);
         size_t first = a->running.guests.n;
-        int r = inventory_add_json(&a->running, rows);
 
-        for (size_t i = first; r >= 0 && i < a->running.guests.n; i++)
-                r = str_set(&a->running.guests.items[i].node, node);
-        if (r < 0)
-                return r;
+        TRY(inventory_add_json(&a->running, rows));
+        for (size_t i = first; i < a->running.guests.n; i++)
+                str_assign(&a->running.guests.items[i].node, node);
         return rows != NULL;
 }
 
@@ -237,8 +234,10 @@ static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
         VEC_EACH (node, &all) {
                 int r = running_is_late(job_get_core(j), *node) ? add_running(j, a, *node, -ETIMEDOUT) : 0;
 
-                if (r < 0 || (r == 0 && strlist_adds(&a->nodes, *node) < 0))
+                if (r < 0)
                         return error_oom(err);
+                if (r == 0)
+                        strlist_append(&a->nodes, *node);
         }
         return 0;
 }
@@ -278,10 +277,12 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         strlist_append(&a->answered, answer->node);
                         r = inventory_add_json(v, answer->data);
                 } else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
-                           strstr(answer->err.text, fs_strerror(-ENOTCONN)))
-                        r = strlist_adds(&a->unsure, answer->node);
-                else if ((r = do_records_count(j, a, answer->node, code)) == 0)
+                           strstr(answer->err.text, fs_strerror(-ENOTCONN))) {
+                        strlist_append(&a->unsure, answer->node);
+                        r = 0;
+                } else if ((r = do_records_count(j, a, answer->node, code)) == 0) {
                         return fail_to_list(j, answer, err);
+                }
                 if (r < 0)
                         return error_set(err, r, MSG(OUT_OF_MEMORY, "out of memory"));
         }
@@ -317,11 +318,9 @@ static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
 
 static int list_nodes(Core *c, void *names, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/nodes", c->paths.cluster);
+        AUTO(freep) char *path = xasprintf("%s/nodes", c->paths.cluster);
+        int r = fs_list_dir(path, names);
 
-        if (r >= 0)
-                r = fs_list_dir(path, names);
         return r >= 0 || r == -ENOENT || r == -ENOTDIR
                        ? 0
                        : error_set(err, r, "can't list %s/nodes: %s", c->paths.cluster, fs_strerror(r));
@@ -381,8 +380,9 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 everywhere_add_param(&path, "volume", q->volid);
         if (q->name)
                 everywhere_add_param(&path, "name", q->name);
-        if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
+        if (strbuf_error(&path) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        choose_nodes(c, &a);
         TRY(job_add_ha_volumes(j, q, ret, err));
         if (!q->node || str_eq(q->node, c->node))
                 TRY(job_inventory_here(j, q, ret, err));
@@ -406,10 +406,10 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
 int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory all = { 0 };
-        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name }, &all, err);
 
+        TRY(job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name }, &all, err));
         INVENTORY_EACH (g, &all)
-                if (r >= 0 && !g->is_unasked && inventory_add(ret, g) < 0)
-                        r = error_oom(err);
-        return r;
+                if (!g->is_unasked && inventory_add(ret, g) < 0)
+                        return error_oom(err);
+        return 0;
 }

@@ -63,10 +63,8 @@ static json_object *make_args(const Local *l)
 {
         AUTO_JSON *args = places_to_args(&l->places);
 
-        JSON_SET(args, J_IF(l->query->is_one_domain, J_STRING("domain", l->query->name)));
-        if (json_add_bool01(args, "others", l->query->with_others) < 0 ||
-            json_add_string(args, "storage", l->query->storage) < 0)
-                return NULL;
+        JSON_SET(args, J_IF(l->query->is_one_domain, J_STRING("domain", l->query->name)),
+                 J_BOOL01("others", l->query->with_others), J_STRING("storage", l->query->storage));
         return TAKE(args);
 }
 
@@ -196,18 +194,19 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 
 /* --- adding the guests in <vmid>.conf files, of both Proxmox VE and plain QEMU */
 
-static int take_location(DiskRef *found, DiskRef *n)
+static void take_location(DiskRef *found, DiskRef *n)
 {
         n->aliases = found->aliases;
         found->aliases = STRLIST_INIT;
         if (n->volid)
-                return 0;
+                return;
         n->volid = TAKE(found->volid);
-        if (n->volid)
-                return str_printf(&n->pinned, "%s", GUEST_HAS_PATH);
+        if (n->volid) {
+                n->pinned = xasprintf("%s", GUEST_HAS_PATH);
+                return;
+        }
         if (!n->is_drive && guestconf_may_name_volume(n->path))
                 n->role = DISK_REF_UNKNOWN;
-        return 0;
 }
 
 /*
@@ -235,7 +234,7 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
         size_t next = 0;
-        int r = 0;
+        int r;
 
         INVENTORY_EACH (g, confs)
                 GUEST_EACH_DISK_REF (n, g)
@@ -247,7 +246,7 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
 
                 GUEST_EACH_DISK_REF (n, g) {
                         if (r >= 0 && name_to_locate(l, n))
-                                r = take_location(&found.items[next++], n);
+                                take_location(&found.items[next++], n);
                         if (is_irrelevant(n))
                                 disk_ref_deinit(n);
                         else
@@ -568,18 +567,18 @@ static int add_layer(const Image *image, json_object *row)
 
         if (r >= 0 && layer.role == DISK_REF_FILE) {
                 free(TAKE(disk->pinned));
-                r = str_printf(&disk->pinned, "%s", GUEST_LINKED);
+                disk->pinned = xasprintf("%s", GUEST_LINKED);
         }
         GUEST_EACH_DISK_REF (known, image->guest)
                 if (known->role == layer.role &&
                     (layer.volid ? disk_ref_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
                         return r;
         free(layer.slot);
-        layer.slot = strdup(disk->slot);
+        layer.slot = xstrdup(disk->slot);
         layer.is_attached = disk->is_attached;
         /* If the disk is unused or belongs to a snapshot's section, mark its backing layer in the same way. */
         if (r >= 0 && !disk_ref_is_current(disk))
-                r = str_printf(&layer.section, "%s", disk->section ?: "unused");
+                layer.section = xasprintf("%s", disk->section ?: "unused");
         if (r < 0)
                 return r;
         return guest_add_disk_ref(image->guest, &layer);
@@ -588,7 +587,7 @@ static int add_layer(const Image *image, json_object *row)
 static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
 {
         AUTO_JSON *args = places_to_args(&l->places), *chains = NULL;
-        json_object *disks = json_ensure(args, "disks", json_object_new_array);
+        json_object *disks = json_ensure(args, "disks", json_array);
 
         if (!disks)
                 return -ENOMEM;
@@ -600,9 +599,8 @@ static int read_headers(Job *j, const Local *l, const Image *images, size_t n, s
                         json_object_object_del(disk, "path"); /* another node's path may mean nothing here */
                 if (!disk)
                         return -ENOMEM;
-                TRY(json_push(disks, disk));
-                TRY(json_add_bool01(disk, "header", images[i].has_header));
-                TRY(json_add_bool01(disk, "link", images[i].may_be_link));
+                json_array_append(disks, disk);
+                JSON_SET(disk, J_BOOL01("header", images[i].has_header), J_BOOL01("link", images[i].may_be_link));
         }
         TRY(job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err));
         for (size_t i = 0; i < n; i++)
@@ -709,23 +707,26 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const DiskRe
  * can't redirect such a path to the new volume. A file that is merely open is not marked if the guest also has a direct
  * reference to the volume.
  */
-static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
+static void pin_indirect(const Guest *g, DiskRef *n, const char *volid)
 {
         const DiskRef *known = volid ? guest_find_disk_ref(g, volid) : NULL;
 
         const bool is_its_open_file = known && n->is_attached && !n->is_configured;
 
         if (!volid || disk_ref_is_on(n, volid) || is_its_open_file)
-                return 0;
+                return;
         free(TAKE(n->pinned));
         n->pinned = xasprintf(MSG(THROUGH_ANOTHER_MOUNT_LINK, "it has it as '%s', through another mount or a link: %s"),
                               n->volid ?: n->path,
                               n->volid ? MSG(USE_ID, "use that id")
                                        : MSG(GIVE_STORAGE_OWN_PATH, "give it the storage's own path"));
-        if (!n->volid)
-                return str_printf(&n->volid, "%s", volid);
-        TRY(n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid));
-        return strlist_adds(&n->aliases, volid);
+        if (!n->volid) {
+                n->volid = xasprintf("%s", volid);
+                return;
+        }
+        if (n->aliases.n <= 0)
+                strlist_append(&n->aliases, n->volid);
+        strlist_append(&n->aliases, volid);
 }
 
 static int add_indirect(Job *j, Local *l, struct storaged_error *err)
@@ -746,7 +747,7 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
                         if (next < found.n && name_if_elsewhere(c, l, n))
-                                TRY(pin_indirect(g, n, found.items[next++].volid));
+                                pin_indirect(g, n, found.items[next++].volid);
         return 0;
 }
 
@@ -786,8 +787,8 @@ static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
                         if (!n->volid && n->path) {
-                                TRY(host_disk_find(root, n->path, &n->host_disk));
-                                TRY(host_disk_identify(root, n->path, &n->device_id));
+                                host_disk_find(root, n->path, &n->host_disk);
+                                host_disk_identify(root, n->path, &n->device_id);
                         }
         return 0;
 }

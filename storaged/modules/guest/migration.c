@@ -323,10 +323,10 @@ static int check_guest(const Core *core, const Check *c, struct storaged_error *
         return membership_check_quorum(core->members, err);
 }
 
-static int check_all(Job *j, Check *c, json_object *result)
+static void check_all(Job *j, Check *c, json_object *result)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        json_object *rows = json_ensure(result, "disks", json_object_new_array);
+        json_object *rows = json_ensure(result, "disks", json_array);
         bool is_possible = check_guest(job_get_core(j), c, &why) >= 0;
 
         JSON_SET(result, J_STRING("guest", c->guest->id), J_STRING("node", c->source), J_STRING("target", c->target),
@@ -344,7 +344,7 @@ static int check_all(Job *j, Check *c, json_object *result)
                          J_STRING("volume", disk->volid), J_STRING("path", disk->path));
                 is_possible &= !code;
         }
-        return json_add_bool01(result, "possible", is_possible);
+        JSON_SET(result, J_BOOL01("possible", is_possible));
 }
 
 static size_t count_running(const Inventory *v, const char *name)
@@ -359,7 +359,7 @@ static size_t count_running(const Inventory *v, const char *name)
 int job_migrate_check(Job *j, const char *name, const char *target, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *result = json_object_new_object();
+        AUTO_JSON *result = json_empty_object();
         AUTO(check_deinit) Check c = { .target = target };
 
         if (!membership_find(job_get_core(j)->members, target))
@@ -382,8 +382,7 @@ int job_migrate_check(Job *j, const char *name, const char *target, json_object 
         if (str_eq(c.source, target))
                 return error_set_param(err, -EINVAL, "target",
                                        MSG(GUEST_ALREADY_NODE, "guest %s is already on node %s"), name, target);
-        if (check_all(j, &c, result) < 0)
-                return error_oom(err);
+        check_all(j, &c, result);
         *ret = TAKE(result);
         return job_check_stop(j, err);
 }
@@ -419,7 +418,8 @@ static int add_ticket(const Core *c, const char *volume, Listing *l)
                 return r;
         one.damage.code = r;
         VEC_APPEND(l, one);
-        return str_set(&l->items[l->n - 1].volume, volume);
+        str_assign(&l->items[l->n - 1].volume, volume);
+        return 0;
 }
 
 static int read_tickets(Core *c, void *listing, struct storaged_error *err)
@@ -460,20 +460,18 @@ static void describe_guest(Core *c, const Inventory *guests, const char *volume,
         if (!guest)
                 guest = guests_find_vmid(guests, json_get_uint(info, "vmid", 0));
         if (guest)
-                (void) json_add_new(row, "guest", guest_to_summary(guest));
+                JSON_SET(row, J_VALUE("guest", guest_to_summary(guest)));
 }
 
 int job_migrate_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(listing_deinit) Listing listing = { 0 };
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? job_in_io_thread(j, read_tickets, &listing, err) : error_oom(err);
+        AUTO_JSON *rows = json_array();
 
-        if (r >= 0 && listing.n > 0)
-                r = job_guests_recorded(j, &guests, err);
-        if (r < 0)
-                return r;
+        TRY(rows ? job_in_io_thread(j, read_tickets, &listing, err) : error_oom(err));
+        if (listing.n > 0)
+                TRY(job_guests_recorded(j, &guests, err));
         VEC_EACH (one, &listing) {
                 json_object *row = json_push_object(rows);
 

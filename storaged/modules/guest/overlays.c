@@ -60,8 +60,10 @@ static int read_directory(Job *j, const Places *places, const char *storage, con
         AUTO(locations_deinit) Locations direct = { 0 }, indirect = { 0 };
         int r = job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
-                r = strlist_adds(&paths, json_get_string(json_get_row(rows, i), "path") ?: "");
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                strlist_append(&paths, json_get_string(json_get_row(rows, i), "path") ?: "");
+                r = 0;
+        }
         if (r >= 0)
                 r = job_guest_locate_all(j, &(LocateQuery) { places, &paths }, &direct, err);
         /* An image may name its backing file through a second mount of the storage. */

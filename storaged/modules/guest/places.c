@@ -88,7 +88,7 @@ static int list_servers(const StorageConfig *s, StrList *ret)
                 if (port && port > hosts.items[i] && !strchr(port + 1, ':'))
                         *port = '\0';
                 if (!strlist_has(ret, hosts.items[i]))
-                        r = strlist_adds(ret, hosts.items[i]);
+                        strlist_append(ret, hosts.items[i]);
         }
         return r == -ENOENT ? 0 : r;
 }
@@ -109,9 +109,9 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         const char *below = content ? content->dir : "";
         Place *p;
 
-        if (strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",") < 0 ||
-            VEC_PUSH(&places->all, (Place) { 0 }) < 0)
+        if (strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",") < 0)
                 return -ENOMEM;
+        VEC_APPEND(&places->all, (Place) { 0 });
         for (size_t i = 0; content && i < overrides.n; i++) {
                 const char *own_dir = str_skip(overrides.items[i], content->key);
 
@@ -119,14 +119,14 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
                         below = own_dir;
         }
         p = &places->all.items[places->all.n - 1];
-        p->storage = strdup(s->id);
+        p->storage = xstrdup(s->id);
         p->dir = join_path(top, below);
         p->is_flat = !content;
         p->is_strict = content && has_loose_files(s) && path_is_local(top);
         p->is_remote =
                 (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
         p->prefix = xstrdup(content ? content->prefix : NULL);
-        if (!p->storage || !p->dir)
+        if (!p->dir)
                 return -ENOMEM;
         return list_servers(s, &p->hints);
 }
@@ -269,7 +269,7 @@ void locations_deinit(Locations *l)
 static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *ret, struct storaged_error *err)
 {
         AUTO_JSON *args = places_to_args(q->places), *found = NULL;
-        json_object *names = json_ensure(args, "names", json_object_new_array);
+        json_object *names = json_ensure(args, "names", json_array);
         JSON_SET(args, J_BOOL01("ids", q->with_ids), J_STRING("subject", q->subject));
         for (size_t bytes = 0; *next < q->names->n && bytes < BATCH_BYTES; ++*next) {
                 bytes += strlen(q->names->items[*next]) + strlen("\"\",");
@@ -298,8 +298,9 @@ int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_err
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
 
-        if (places_collect(job_get_core(j), NULL, &places) < 0 || strlist_adds(&names, name ?: "") < 0)
+        if (places_collect(job_get_core(j), NULL, &places) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        strlist_append(&names, name ?: "");
         TRY(job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err));
         *ret = found.items[--found.n];
         return 0;
@@ -334,7 +335,7 @@ int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err)
                     job_volume(j, &call, NULL, &ignored) < 0)
                         continue;
                 free(n->volid);
-                n->volid = strdup(n->aliases.items[i]);
+                n->volid = xstrdup(n->aliases.items[i]);
                 return n->volid ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         }
         return job_check_stop(j, err);
@@ -378,37 +379,36 @@ int job_is_link(Job *j, const char *volid, struct storaged_error *err)
         AUTO(places_deinit) Places places = { 0 };
         AUTO_JSON *args = places_collect(job_get_core(j), volid, &places) < 0 ? NULL : places_to_args(&places),
                   *chains = NULL;
-        json_object *disk = json_push_object(json_ensure(args, "disks", json_object_new_array));
+        json_object *disk = json_push_object(json_ensure(args, "disks", json_array));
 
         JSON_SET(disk, J_STRING("volume", volid), J_BOOL01("link", true), J_BOOL01("header", false));
         TRY(job_agent(j, AGENT_QEMU, "layers", NULL, args, &chains, err));
         return json_count_rows(json_get_row(chains, 0)) > 0;
 }
 
-static int drop_watchers_without_lease(Job *j, DiskRef *n)
+static void drop_watchers_without_lease(Job *j, DiskRef *n)
 {
         AUTO(strlist_deinit) StrList all = n->aliases;
         AUTO(freep) char *first = TAKE(n->volid);
-        int r = first && all.n == 0 ? strlist_adds(&all, first) : 0;
+
+        if (first && all.n == 0)
+                strlist_append(&all, first);
 
         n->aliases = STRLIST_INIT;
-        for (size_t i = 0; r >= 0 && i < all.n; i++)
+        for (size_t i = 0; i < all.n; i++)
                 if (!only_watches_luns(storage_of(j, all.items[i])) ||
                     job_held_pick(j, &(StrList) { all.items + i, 1 }))
-                        r = strlist_adds(&n->aliases, all.items[i]);
-        if (r >= 0 && n->aliases.n > 0)
-                r = str_set(&n->volid, n->aliases.items[0]);
+                        strlist_append(&n->aliases, all.items[i]);
+        if (n->aliases.n > 0)
+                str_assign(&n->volid, n->aliases.items[0]);
         if (n->aliases.n == 1)
                 strlist_deinit(&n->aliases);
-        return r;
 }
 
-int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
+void job_guest_drop_watchers(Job *j, Guest *g)
 {
         GUEST_EACH_DISK_REF (n, g)
-                if (drop_watchers_without_lease(j, n) < 0)
-                        return error_oom(err);
-        return 0;
+                drop_watchers_without_lease(j, n);
 }
 
 /*
@@ -424,7 +424,7 @@ int job_guest_find_volid(Job *j, const char *name, json_object **ret, struct sto
         int r = job_guest_locate(j, name, &n, err);
 
         if (r >= 0)
-                r = drop_watchers_without_lease(j, &n);
+                drop_watchers_without_lease(j, &n);
         if (r >= 0)
                 r = job_guest_choose_volume(j, &n, err);
         if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)

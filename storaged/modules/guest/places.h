@@ -79,7 +79,7 @@ int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
  * Drops the guest's volume ids on storages that list LUNs without offering them to guests, unless the id has a lease.
  * Use this on references that were located with `with_watchers`.
  */
-int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
+void job_guest_drop_watchers(Job *j, Guest *g);
 /*
  * Returns 1 if `storage` also contains the volume `volid`, because it uses the same directory, volume group or pool as
  * the volume's own storage. Otherwise returns 0.

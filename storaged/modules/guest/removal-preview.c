@@ -20,12 +20,11 @@
 #include "wire/json-scan.h"
 #include "wire/message-codes.h"
 
-static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
+static void choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n), *best = NULL;
+        const Member *best = NULL;
 
-        for (const Member *m = members; m < members + n; m++) {
+        MEMBER_EACH (m, c->members) {
                 if (!storage_config_is_enabled_on(s, m->name))
                         continue;
                 if (!s->is_shared)
@@ -34,7 +33,8 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
                         best = m;
         }
         /* If no node has the storage, ask the local node, whose error message then explains why. */
-        return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node);
+        if (ret->n <= 0)
+                strlist_append(ret, best ? best->name : c->node);
 }
 
 /* Notes that the volumes on the node could not be counted. */
@@ -48,14 +48,14 @@ static int add_unknown(json_object *o, const char *node, const char *reason)
 
 static int add_answer(json_object *o, const NodeAnswer *a)
 {
-        json_object *contents = json_ensure(o, "contents", json_object_new_object);
+        json_object *contents = json_ensure(o, "contents", json_empty_object);
         const char *text = json_object_get_string(a->data) ?: "[]";
         AUTO_JSON *volume = NULL;
         uint64_t size = 0, n = 0;
         JsonScan s;
         int r = json_scan_begin(&s, (Slice) { text, strlen(text) }, '[') ? 0 : -EINVAL;
 
-        if (!json_ensure(o, "unknown", json_object_new_array))
+        if (!json_ensure(o, "unknown", json_array))
                 return -ENOMEM;
         if (!a->data)
                 TRY(add_unknown(o, a->node, a->err.text));
@@ -95,9 +95,8 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
         const Core *c = job_get_core(j);
         int r;
 
-        if (choose_nodes(c, config_find(c->config, storage), &nodes) < 0 ||
-            str_printf(&path, "/storage/%s/content", storage) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        choose_nodes(c, config_find(c->config, storage), &nodes);
+        path = xasprintf("/storage/%s/content", storage);
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         r = job_ask(j, &call, &answers, err);
@@ -116,11 +115,11 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
 
 static int add_guests(const Inventory *guests, const char *storage, json_object *o)
 {
-        json_object *rows = json_ensure(o, "guests", json_object_new_array);
+        json_object *rows = json_ensure(o, "guests", json_array);
 
         TRY(guests_add_users(guests, storage, NULL, rows));
         for (size_t i = 0; i < json_count_rows(rows); i++) {
-                json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
+                json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_array);
                 const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0));
 
                 if (!g)
@@ -138,11 +137,11 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
 static int removal_preview_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         AUTO(freep) char *text = NULL;
         const Core *c = job_get_core(j);
 
-        if (storage && o)
+        if (storage)
                 TRY(membership_check_quorum(c->members, err));
         else
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
@@ -158,7 +157,7 @@ static int removal_preview_run(Job *j, void *storage, json_object **ret, struct 
 int job_removal_preview_guests(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
 
         TRY(job_guests_recorded(j, &guests, err));
         if (add_guests(&guests, storage, o) < 0)
@@ -172,7 +171,7 @@ void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *user
         JobSpec spec = { .name = "removal-preview",
                          .id = storage,
                          .run = removal_preview_run,
-                         .data = strdup(storage),
+                         .data = xstrdup(storage),
                          .free_data = free };
 
         job_begin(c, &spec, fn, userdata);

@@ -96,7 +96,7 @@ static int list_names(Job *j, const char *node, const char *storage, json_object
                 const char *colon = strchr(json_get_string(row, "volid"), ':');
 
                 if (colon)
-                        alloc_check(json_add_bool01(*ret, volname_canonical(colon + 1), true) >= 0);
+                        JSON_SET(*ret, J_BOOL01(volname_canonical(colon + 1), true));
         }
         return 0;
 }

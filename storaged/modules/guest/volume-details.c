@@ -65,7 +65,7 @@ static int index_words(const Index *x, const char *text)
 
         TRY(strlist_split(&words, text, GUEST_WORD_ENDS "\n"));
         for (size_t i = 0; i < words.n; i++)
-                TRY(json_add_bool01(x->words, words.items[i], true));
+                JSON_SET(x->words, J_BOOL01(words.items[i], true));
         return 0;
 }
 
@@ -98,24 +98,26 @@ static bool has_configs(const Inventory *v)
         return v->guests.n > 0 && v->guests.items[v->guests.n - 1].vmid > 0;
 }
 
-static int add_guest(const Listing *l, const Index *x, bool is_complete, json_object *row)
+static void add_guest(const Listing *l, const Index *x, bool is_complete, json_object *row)
 {
         const Guest *guest = guests_find_vmid(&x->guests, json_get_uint(row, "vmid", 0));
         const char *volid = json_get_string(row, "volid") ?: "";
 
         if (!guest && is_disk(row) && json_get(x->owners, volid))
                 guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
-        if (guest)
-                return json_add_new(row, "guest", guest_to_summary(guest));
+        if (guest) {
+                JSON_SET(row, J_VALUE("guest", json_checked(guest_to_summary(guest))));
+                return;
+        }
         const bool should_have_guest = is_complete && is_disk(row) && json_get(row, "vmid") && has_configs(&x->guests);
         if (!should_have_guest || json_get(l->leased, volid) || json_get(x->words, volid_get_file_name(volid)))
-                return 0;
-        return json_add_bool01(row, "orphan", true);
+                return;
+        JSON_SET(row, J_BOOL01("orphan", true));
 }
 
 static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
 {
-        AUTO(index_deinit) Index x = { .owners = json_object_new_object(), .words = json_object_new_object() };
+        AUTO(index_deinit) Index x = { .owners = json_empty_object(), .words = json_empty_object() };
         int r = job_guests_recorded(j, &x.guests, err);
 
         if (r == -ECANCELED)
@@ -125,8 +127,7 @@ static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
         if (index_guests(&x) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         for (size_t i = 0; i < json_count_rows(l->rows); i++)
-                if (add_guest(l, &x, r >= 0, json_get_row(l->rows, i)) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                add_guest(l, &x, r >= 0, json_get_row(l->rows, i));
         return 0;
 }
 
@@ -144,28 +145,27 @@ static int add_snapshots(Job *j, const Listing *l, json_object *row, struct stor
                 return 0;
         r = job_volume(j, &call, &snapshots, err);
         if (r >= 0)
-                (void) json_add_uint(row, "snapshots", json_count_rows(snapshots));
+                JSON_SET(row, J_UINT("snapshots", json_count_rows(snapshots)));
         return r == -ECANCELED || r == -ETIMEDOUT ? r : 0; /* a volume may be damaged, or just removed */
 }
 
 int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(job_get_core(j), storage, err);
-        AUTO_JSON *leased = json_object_new_object();
+        AUTO_JSON *leased = json_empty_object();
         Listing l = { .storage = storage, .rows = rows, .leased = leased };
-        int r = 0;
 
         if (!s)
                 return err->code;
         l.type = s->type;
 
         if (details & (DETAILS_GUEST | DETAILS_HOLDERS))
-                r = job_held_describe(j, s, rows, details & DETAILS_HOLDERS, leased, err);
-        if (r >= 0 && (details & DETAILS_GUEST))
-                r = add_guests(j, &l, err);
-        for (size_t i = 0; r >= 0 && (details & DETAILS_SNAPSHOTS) && i < json_count_rows(rows); i++)
-                r = add_snapshots(j, &l, json_get_row(rows, i), err);
-        return r;
+                TRY(job_held_describe(j, s, rows, details & DETAILS_HOLDERS, leased, err));
+        if (details & DETAILS_GUEST)
+                TRY(add_guests(j, &l, err));
+        for (size_t i = 0; (details & DETAILS_SNAPSHOTS) && i < json_count_rows(rows); i++)
+                TRY(add_snapshots(j, &l, json_get_row(rows, i), err));
+        return 0;
 }
 
 /* --- listing the guests' references to a storage's volumes */
@@ -189,7 +189,7 @@ static char *find_id_by_alias(const DiskRef *n, const char *storage, const StrLi
         return volid ? xasprintf("%s%s", storage, strchr(volid, ':')) : NULL;
 }
 
-static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const DiskRef *n)
+static void add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const DiskRef *n)
 {
         const char *state = g->is_running ? "running" : "stopped";
         json_object *row = json_push_object(rows);
@@ -203,7 +203,7 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
                 JSON_SET(row, J_BOOL01("loose", true));
         if (guest_is_stalled(g))
                 JSON_SET(row, J_BOOL01("io-error", true));
-        return json_add_string(row, "state", g->is_unasked ? "unknown" : state);
+        JSON_SET(row, J_STRING("state", g->is_unasked ? "unknown" : state));
 }
 
 int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
@@ -211,7 +211,7 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
         const InventoryQuery query = { INVENTORY_ALL, .storage = storage, .trusts_configs = true };
         AUTO(strlist_deinit) StrList aliases = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         if (core_find_usable(job_get_core(j), storage, err))
                 TRY(job_inventory(j, &query, &v, err));
@@ -222,8 +222,8 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
                 GUEST_EACH_DISK_REF (n, g) {
                         AUTO(freep) char *volid = find_id_by_alias(n, storage, &aliases);
 
-                        if (volid && add_use(job_get_core(j), rows, volid, g, n) < 0)
-                                return error_oom(err);
+                        if (volid)
+                                add_use(job_get_core(j), rows, volid, g, n);
                 }
         *ret = TAKE(rows);
         return 0;

@@ -90,7 +90,7 @@ bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease
 static int add_volume(Job *j, const DiskRef *n, enum disk_ref_lease lease, GuestVolumes *all,
                       struct storaged_error *err)
 {
-        AUTO(freep) char *volid = lease == DISK_REF_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
+        AUTO(freep) char *volid = lease == DISK_REF_LEASE_READ ? xstrdup(n->volid) : volid_without_snapshot(n->volid);
         GuestVolume *v;
 
         if (!volid)
@@ -171,16 +171,18 @@ static bool lacks_layers(const Guest *g, const DiskRef *drive)
 static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j)), *chains = NULL;
-        int r = json_push(json_ensure(args, "disks", json_object_new_array),
-                          disk_ref_to_json(g, &g->disk_refs.items[drive]));
+        int r;
 
-        r = r < 0 ? error_oom(err) : job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        json_array_append(json_ensure(args, "disks", json_array), disk_ref_to_json(g, &g->disk_refs.items[drive]));
+
+        r = job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
         g->disk_refs.items[drive].is_unresolved |= r == -ETIMEDOUT;
         JSON_EACH (row, json_get_row(chains, 0)) {
                 AUTO(disk_ref_deinit) DiskRef n = { 0 };
 
-                if (disk_ref_from_json(row, &n) < 0 || str_set(&n.slot, g->disk_refs.items[drive].slot) < 0)
+                if (disk_ref_from_json(row, &n) < 0)
                         return error_oom(err);
+                str_assign(&n.slot, g->disk_refs.items[drive].slot);
                 n.is_configured = true;
                 if (n.role == DISK_REF_BACKING && guest_add_disk_ref(g, &n) < 0)
                         return error_oom(err);

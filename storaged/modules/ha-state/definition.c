@@ -9,7 +9,7 @@
 #include "core/nodes/releases.h"
 #include "modules/guest-record/record-kinds.h"
 #include "modules/ha-state/record-kinds.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 void ha_definition_deinit(HaDefinition *d)
 {
@@ -131,7 +131,7 @@ int job_ha_definition_link(Job *j, const char *id, const char *xml, const Cluste
         if (ha_definition_needs_separate_copy(job_get_core(j)))
                 return job_record_write_text(j, &ha_definition_record_kind, record, xml, lock, err);
         domain_xml_read_uuid(xml, uuid);
-        link = TEXTS("uuid", uuid, "name", name);
+        link = JSON_OBJECT(J_STRING("uuid", uuid), J_STRING("name", name));
         TRY(job_record_write(j, &ha_link_record_kind, record, link, lock, err));
         return job_record_remove(j, &ha_definition_record_kind, record, lock, err);
 }

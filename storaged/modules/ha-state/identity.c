@@ -29,8 +29,8 @@ static char *read_local(const Paths *p, const char *name)
         for (size_t i = 0; i < ELEMENTSOF(tops); i++) {
                 AUTO(freep) char *path = NULL, *xml = NULL;
 
-                if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", p->root, tops[i], name) >= 0 &&
-                    fs_read_file(path, RECORD_SIZE_MAX, &xml, NULL) >= 0)
+                path = xasprintf("%s/%s/libvirt/qemu/%s.xml", p->root, tops[i], name);
+                if (fs_read_file(path, RECORD_SIZE_MAX, &xml, NULL) >= 0)
                         return TAKE(xml);
         }
         return NULL;

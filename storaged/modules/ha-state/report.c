@@ -143,9 +143,9 @@ static int write_changed(Job *j, const RecordKind *kind, const char *name, const
                          const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL, *o = json_struct_new(fields, data);
-        int r = o ? job_record_read(j, kind, name, &before, err) : error_oom(err);
+        int r = TRY(o ? job_record_read(j, kind, name, &before, err) : error_oom(err));
 
-        return r < 0 || json_object_equal(before, o) ? r : job_record_write(j, kind, name, o, lock, err);
+        return json_object_equal(before, o) ? r : job_record_write(j, kind, name, o, lock, err);
 }
 
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err)

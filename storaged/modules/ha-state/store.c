@@ -191,9 +191,10 @@ static int add_orphan(const Paths *p, const Loading *l, const char *name, struct
         f.is_owner_lost = o.record.owner != HA_NONE && strlist_has(l->offline, s->names.items[o.record.owner]);
         f.is_defined_here = f.is_owner_lost && !o.record.is_released && ha_is_defined_here(p, name);
         o.fate = ha_judge_orphan(&o.record, &f);
-        if (o.fate != HA_ORPHAN_KEEP &&
-            (VEC_PUSH(&s->orphans, o) < 0 || str_set(&s->orphans.items[s->orphans.n - 1].name, name) < 0))
-                return error_oom(err);
+        if (o.fate != HA_ORPHAN_KEEP) {
+                VEC_APPEND(&s->orphans, o);
+                str_assign(&s->orphans.items[s->orphans.n - 1].name, name);
+        }
         return 0;
 }
 
@@ -223,8 +224,9 @@ static int load_records(const Paths *p, const Loading *l, struct storaged_error 
                 s->records[i] = HA_RECORD_INIT;
                 if (only && i != wanted)
                         continue;
-                if (record_name(s->policy.resources[i].section->id, &name) < 0 || strlist_adds(&used, name) < 0)
+                if (record_name(s->policy.resources[i].section->id, &name) < 0)
                         return error_oom(err);
+                strlist_append(&used, name);
                 if (load_record(p, s, name, &s->records[i], &why) < 0 && (only || why.code != -EBADMSG))
                         return error_set(err, why.code, "%s", why.text);
         }
@@ -522,14 +524,13 @@ bool ha_store_is_managed(const HaStore *s, int resource)
                !s->records[resource].is_released;
 }
 
-int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret)
+void ha_store_list_owned(const HaStore *s, const char *node, StrList *ret)
 {
         int index = find_node(s, node);
 
         for (int i = 0; index != HA_NONE && i < s->policy.n_resources; i++)
                 if (ha_store_is_managed(s, i) && (s->records[i].owner == index || s->records[i].target == index))
-                        TRY(strlist_adds(ret, s->policy.resources[i].section->id));
-        return 0;
+                        strlist_append(ret, s->policy.resources[i].section->id);
 }
 
 int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct storaged_error *err)
@@ -538,7 +539,8 @@ int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct stora
 
         if (ha_is_used(job_get_core(j)))
                 TRY(job_ha_store_load(j, &s, err));
-        return ha_store_list_owned(&s, node, ret) < 0 ? error_oom(err) : 0;
+        ha_store_list_owned(&s, node, ret);
+        return 0;
 }
 
 bool ha_store_has_same_policy(const HaStore *a, const HaStore *b)
@@ -584,11 +586,10 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         Core *c = job_get_core(j);
-        int r = schema_is_beside_pve(c->schema) ? 0 : job_in_io_thread(j, load_resources, &s, err);
 
+        if (!schema_is_beside_pve(c->schema))
+                TRY(job_in_io_thread(j, load_resources, &s, err));
         (void) data;
-        if (r < 0)
-                return r;
         if (ha_state_module_state(c)->is_ha_used != (s.config.files[HA_FILE_RESOURCES].n > 0)) {
                 ha_state_module_state(c)->is_ha_used = !ha_state_module_state(c)->is_ha_used;
                 background_tasks_notify(c,

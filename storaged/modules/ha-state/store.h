@@ -85,8 +85,8 @@ const char *ha_resource_get_name(const HaSection *resource);
 int ha_store_find(const HaStore *s, const char *name);
 /* Whether HA decides where and when the resource runs: it is neither ignored nor released. */
 bool ha_store_is_managed(const HaStore *s, int resource);
-/* Appends the ids of the managed resources that the node owns or is about to receive. Returns 0 or -ENOMEM. */
-int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret);
+/* Appends the ids of the managed resources that the node owns or is about to receive. */
+void ha_store_list_owned(const HaStore *s, const char *node, StrList *ret);
 /*
  * Returns whether two loaded stores have the same cluster members and configuration, so that their node and resource
  * indexes agree.

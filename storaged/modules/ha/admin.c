@@ -269,7 +269,7 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
         const struct storaged_pair pair = { "domain", name };
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int own, other, r;
+        int own, other;
 
         TRY(job_ha_store_lock(j, &s, err));
         own = ha_store_find(&s, id);
@@ -281,9 +281,7 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
                                  MSG(ALREADY_HA_RESOURCE_RENAME,
                                      "'%s' is already the HA resource %s: rename it with virsh domrename"),
                                  name, s.policy.resources[other].section->id);
-        r = apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err);
-        if (r < 0)
-                return r;
+        TRY(apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err));
         return write_texts(j, &s, &t, err);
 }
 

@@ -9,6 +9,7 @@
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/store.h"
 #include "modules/ha/failure-plan.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static const char *find_offline_node(const Core *c)
@@ -41,8 +42,8 @@ static void report_failure(Doctor *d, json_object *failure)
                 json_get_string(first, "reason") ?: PUBLIC_MSG(HA_NO_TAKER, "no node can take it"));
         /* Name the offline node, because its absence is why the quorum would be lost. */
         if (!json_get_bool(failure, "quorate", true))
-                (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
-                                       find_offline_node(d->core));
+                JSON_SET(json_get_row(d->rows, json_count_rows(d->rows) - 1),
+                         J_STRING("member", find_offline_node(d->core)));
 }
 
 static int report_failure_plan(Doctor *d, struct storaged_error *err)

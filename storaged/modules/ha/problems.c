@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha/agent/local-resource.h"
 #include "modules/ha/manager/presence.h"
@@ -267,9 +268,9 @@ static bool was_rescued_from(const HaView *v, const HaRecord *r, const char *los
 int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
-        int r = ha_is_used(job_get_core(j)) ? job_ha_view_load(j, &v, err) : 0;
+        int r = TRY(ha_is_used(job_get_core(j)) ? job_ha_view_load(j, &v, err) : 0);
 
-        for (int i = 0; r >= 0 && i < v.store.policy.n_resources; i++) {
+        for (int i = 0; i < v.store.policy.n_resources; i++) {
                 const HaSection *section = v.store.policy.resources[i].section;
                 const HaRecord *record = &v.store.records[i];
                 const char *owner = record->owner == HA_NONE ? NULL : v.store.policy.nodes[record->owner];
@@ -284,7 +285,7 @@ int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata,
                 row = ha_node_report_find(&v.reports[record->owner], section->id);
                 if (row && row->is_running && v.node_facts[record->owner].is_member)
                         fate = FATE_RESTARTED;
-                r = fn(userdata, strchr(section->id, ':') + 1, ha_resource_get_name(section), owner, fate);
+                r = TRY(fn(userdata, strchr(section->id, ':') + 1, ha_resource_get_name(section), owner, fate));
         }
         return r;
 }

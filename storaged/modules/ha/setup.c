@@ -24,10 +24,9 @@
 
 static bool exists(const Core *c, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, name);
 
-        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 &&
-               faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+        return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 /* Whether Pacemaker is running, or will start at the next boot. */
@@ -241,9 +240,9 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
 int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int r = str_eq(mode, "manual") && ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0;
+        int r = TRY(str_eq(mode, "manual") && ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0);
 
-        if (r < 0 || s.policy.n_resources == 0 || s.mode != HA_ARMED)
+        if (s.policy.n_resources == 0 || s.mode != HA_ARMED)
                 return r;
         return error_set(
                 err, -EBUSY,

@@ -6,6 +6,7 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TEXT_SIZE 512
@@ -253,8 +254,8 @@ int job_ha_add_node_states(Job *j, json_object *rows, struct storaged_error *err
                                    ? ha_policy_find_node(&s.policy, json_get_string(row, "node"))
                                    : HA_NONE;
 
-                if (node != HA_NONE && json_add_string(row, "hastate", get_node_status(&s.nodes[node], is_online)) < 0)
-                        return error_oom(err);
+                if (node != HA_NONE)
+                        JSON_SET(row, J_STRING("hastate", get_node_status(&s.nodes[node], is_online)));
         }
         return 0;
 }

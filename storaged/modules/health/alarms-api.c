@@ -106,21 +106,21 @@ static int collect_pairs(const Request *r, json_object *pairs, struct storaged_e
                 if (str_eq(p->name, "delete"))
                         n = strlist_split(&deleted, p->value, ", ");
                 else if (!str_eq(p->name, "name") && !str_eq(p->name, "type"))
-                        n = json_add_string(pairs, p->name, p->value);
+                        JSON_SET(pairs, J_STRING(p->name, p->value));
         }
         for (size_t i = 0; i < deleted.n && n >= 0; i++) {
                 if (json_get(pairs, deleted.items[i]))
                         return error_set_param(err, -EINVAL, "delete",
                                                MSG(CANNOT_BOTH_SET_DELETE, "can't both set and delete '%s'"),
                                                deleted.items[i]);
-                n = json_add(pairs, deleted.items[i], NULL);
+                json_set_or_null(pairs, deleted.items[i], NULL);
         }
         return n < 0 ? error_set(err, n, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
 }
 
 static int edit_config(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *pairs = json_object_new_object();
+        AUTO_JSON *pairs = json_empty_object();
         NotifyEdit edit = { .op = r->route->op,
                             .name = request_get(r, "name"),
                             .type = request_get(r, "type"),

@@ -6,6 +6,7 @@
 #include "access/access.h"
 #include "api/hidden.h"
 #include "api/http/caller.h"
+#include "base/alloc.h"
 #include "base/pages.h"
 #include "core/config/cluster-file.h"
 #include "core/job/upid.h"
@@ -230,9 +231,9 @@ static int check_room(const Request *r, struct storaged_error *err)
 static void listen_to_events(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) EventStream *s = calloc(1, sizeof(*s));
+        AUTO(freep) EventStream *s = xcalloc(1, sizeof(*s));
         Monitor *m = health_module_state(r->core)->monitor;
-        int n = s ? parse_types(request_get(r, "types"), &s->types, &err) : -ENOMEM;
+        int n = parse_types(request_get(r, "types"), &s->types, &err);
 
         if (n >= 0)
                 n = monitor_check(r->core, &err);

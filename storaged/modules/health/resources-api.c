@@ -40,13 +40,13 @@ static bool filter_resource(const Request *r, json_object *row)
 /* Returns a new array of the rows that pass the filter, or NULL if memory is short. */
 static json_object *filter_rows(const Request *r, json_object *rows, bool (*filter)(const Request *r, json_object *row))
 {
-        AUTO_JSON *visible = json_object_new_array();
+        AUTO_JSON *visible = json_array();
 
         for (size_t i = 0; i < json_object_array_length(rows); i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
 
-                if (filter(r, row) && json_push(visible, json_object_get(row)) < 0)
-                        return NULL;
+                if (filter(r, row))
+                        json_array_append(visible, json_object_get(row));
         }
         return TAKE(visible);
 }
@@ -57,15 +57,14 @@ static int add_pools(const Request *r, json_object *rows)
 
         for (size_t i = 0; users && i < users->pools.n; i++) {
                 const Record *pool = users->pools.items[i];
-                AUTO_JSON *row = json_object_new_object();
+                AUTO_JSON *row = json_empty_object();
                 AUTO(freep) char *id = NULL;
 
                 if (!access_may(r->core, r->user, PRIV_POOL_AUDIT, "/pool", pool->id))
                         continue;
                 id = xasprintf("/pool/%s", pool->id);
                 JSON_SET(row, J_STRING("id", id), J_STRING("type", "pool"), J_STRING("pool", pool->id));
-                if (json_push(rows, TAKE(row)) < 0)
-                        return -ENOMEM;
+                json_array_append(rows, TAKE(row));
         }
         return 0;
 }
@@ -112,10 +111,11 @@ static void list_resources(Request *r)
 static bool filter_task(const Request *r, json_object *row)
 {
         const char *user = json_get_string(row, "user"), *token = json_get_string(row, "tokenid");
-        AUTO(freep) char *owner = NULL;
 
-        return user && str_printf(&owner, "%s%s%s", user, token ? "!" : "", token ? token : "") >= 0 &&
-               access_may_see_task(r->core, r->user, json_get_string(row, "node"), owner);
+        if (!user)
+                return false;
+        AUTO(freep) char *owner = xasprintf("%s%s%s", user, token ? "!" : "", token ? token : "");
+        return access_may_see_task(r->core, r->user, json_get_string(row, "node"), owner);
 }
 
 static int running_then_newest(const void *a, const void *b)
@@ -149,10 +149,7 @@ static void list_tasks(Request *r)
 
 static int run_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        int n = job_read_options(j, ret, err);
-
-        if (n < 0)
-                return n;
+        TRY(job_read_options(j, ret, err));
         json_object_object_foreach (*ret, key, value) {
                 bool has_password = str_eq(key, "http_proxy") && strchr(json_object_get_string(value), '@');
                 bool is_public = str_eq(key, "console") || str_eq(key, "tag-style");
@@ -230,8 +227,7 @@ static int list_configured_ids(Core *c, void *numbers, struct storaged_error *er
                 char text[16];
 
                 (void) snprintf(text, sizeof(text), "%u", used[i]);
-                if (json_add_bool01(numbers, text, true) < 0)
-                        return error_oom(err);
+                JSON_SET(numbers, J_BOOL01(text, true));
         }
         return 0;
 }
@@ -243,8 +239,7 @@ static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error 
         int r = job_add_recorded_domains(j, &guests, err);
 
         INVENTORY_EACH (g, &guests) {
-                if (json_add_bool01(numbers, g->id, true) < 0)
-                        return error_oom(err);
+                JSON_SET(numbers, J_BOOL01(g->id, true));
                 GUEST_EACH_DISK_REF (n, g) {
                         char storage[STORAGE_ID_MAX], text[16];
                         uint32_t content, vmid;
@@ -254,8 +249,7 @@ static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error 
                                 continue;
                         volume_classify(job_get_core(j), storage, volname, &content, &vmid);
                         (void) snprintf(text, sizeof(text), "%u", vmid);
-                        if (json_add_bool01(numbers, text, true) < 0)
-                                return error_oom(err);
+                        JSON_SET(numbers, J_BOOL01(text, true));
                 }
         }
         return r;
@@ -263,7 +257,7 @@ static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error 
 
 static int run_next_id(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *options = NULL, *used = json_object_new_object();
+        AUTO_JSON *options = NULL, *used = json_empty_object();
 
         TRY(job_read_options(j, &options, err));
 
@@ -294,7 +288,7 @@ static int run_next_id(Job *j, Request *r, json_object **ret, struct storaged_er
 
 static void reply_empty(Request *r)
 {
-        request_reply_take(r, r->route->op == json_type_array ? json_object_new_array() : json_object_new_object());
+        request_reply_take(r, r->route->op == json_type_array ? json_array() : json_empty_object());
 }
 
 static const char *const resource_types[] = { "node", "storage", "pool", "vm", "sdn", NULL };

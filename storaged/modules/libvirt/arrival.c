@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -315,15 +316,13 @@ static const BackgroundTask guest_background_task = {
 
 static int add_background_task(Core *c, const BackgroundTask *background_task, const Ticket *t, const Guest *g)
 {
-        Arrival *a = calloc(1, sizeof(*a));
+        Arrival *a = xcalloc(1, sizeof(*a));
 
-        if (!a)
-                return -ENOMEM;
         a->ticket = *t;
         a->guest.owner = GUEST_LIBVIRT;
-        if (g && (str_set(&a->guest.id, g->id) < 0 || str_set(&a->guest.uuid, g->uuid) < 0)) {
-                arrival_free(a);
-                return -ENOMEM;
+        if (g) {
+                str_assign(&a->guest.id, g->id);
+                str_assign(&a->guest.uuid, g->uuid);
         }
         return background_task_add(c, background_task, g ? g->uuid : t->volume, a);
 }
@@ -340,8 +339,8 @@ static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
         const bool is_domain = g && g->owner == GUEST_LIBVIRT && g->uuid;
         if (r < 0 || !is_domain)
                 return r;
-        r = str_set(&a->guest.uuid, g->uuid);
-        if (r >= 0 && !background_task_has(c, &guest_background_task, g->uuid))
+        str_assign(&a->guest.uuid, g->uuid);
+        if (!background_task_has(c, &guest_background_task, g->uuid))
                 r = add_background_task(c, &guest_background_task, &a->ticket, g);
         return r == -ENOMEM ? error_oom(err) : r;
 }

@@ -54,23 +54,19 @@ int job_bind_rights(Job *j, UserConfig *u, const char *caller, const char *name,
         const char *uuid = NULL;
         const Guest *g;
         KnownGuests known;
-        int r = list_guests(j, &guests, &known, err);
 
-        if (r < 0)
-                return r;
+        TRY(list_guests(j, &guests, &known, err));
         g = inventory_find_named(&guests, name);
         if (g && str_eq(g->id, name)) {
                 uuid = g->uuid;
-                r = name_conflict_check_uuid(&guests, g, name, err);
+                TRY(name_conflict_check_uuid(&guests, g, name, err));
         }
         /*
          * If the name is bound to a former guest, require the right to change the new guest's permissions. Otherwise
          * the former guest's administrator could give themselves rights on the new guest.
          */
-        if (r >= 0 && bindings_is_taken(u, name, uuid))
-                r = access_require(job_get_core(j), caller, PRIV_PERMISSIONS_MODIFY, "/vms", uuid, err);
-        if (r < 0)
-                return r;
+        if (bindings_is_taken(u, name, uuid))
+                TRY(access_require(job_get_core(j), caller, PRIV_PERMISSIONS_MODIFY, "/vms", uuid, err));
         return bindings_update(u, &known) < 0 || bindings_assign(u, name, uuid) < 0 ? error_oom(err) : 0;
 }
 
@@ -78,11 +74,9 @@ static int update(Job *j, UserConfig *u, void *data, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         KnownGuests known;
-        int r = list_guests(j, &guests, &known, err); /* read again, since waiting for the lock may have taken long */
 
+        TRY(list_guests(j, &guests, &known, err)); /* read again, since waiting for the lock may have taken long */
         (void) data;
-        if (r < 0)
-                return r;
         if (bindings_update(u, &known) < 0)
                 return error_oom(err);
         INVENTORY_EACH (g, &guests) {

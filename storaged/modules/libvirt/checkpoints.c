@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/libvirt/checkpoints.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/vec.h"
 #include "modules/guest/domain/domain.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define POLL_USEC (2 * USEC_PER_SEC)
@@ -15,7 +16,7 @@
  */
 static int prune(Job *j, const char *name, bool is_quick, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("quick", is_quick ? "1" : NULL), *answer = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("quick", is_quick ? "1" : NULL)), *answer = NULL;
 
         if (job_domain_call(j, "domain-prune-checkpoints", name, args, &answer, err) < 0)
                 log_warning("guest %s may have checkpoints without dirty bitmaps: %s", name, err->text);
@@ -56,9 +57,9 @@ static void prune_if_changed(Job *j, const char *name, json_object *row, struct 
         if (mtime != json_get_uint(row, "pruned", 0) && mtime == json_get_uint(row, "seen", 0) &&
             !background_task_has(c, &prune_background_task, name)) {
                 (void) prune(j, name, true, err);
-                (void) json_add_uint(row, "pruned", domain_query_history(c, "checkpoint", name).mtime_ns);
+                JSON_SET(row, J_UINT("pruned", domain_query_history(c, "checkpoint", name).mtime_ns));
         }
-        (void) json_add_uint(row, "seen", mtime);
+        JSON_SET(row, J_UINT("seen", mtime));
 }
 
 static int watch(Job *j, void *rows, struct storaged_error *err)
@@ -68,7 +69,7 @@ static int watch(Job *j, void *rows, struct storaged_error *err)
 
         VEC_EACH (name, &names)
                 if (domain_query_history(job_get_core(j), "checkpoint", *name).inode != 0)
-                        prune_if_changed(j, *name, json_ensure(rows, *name, json_object_new_object), err);
+                        prune_if_changed(j, *name, json_ensure(rows, *name, json_empty_object), err);
         return r < 0 || names.n == 0 ? r : BACKGROUND_E_AGAIN;
 }
 
@@ -89,7 +90,7 @@ static void begin_watch(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (!background_task_has(c, &watch_background_task, "checkpoints"))
-                (void) background_task_add(c, &watch_background_task, "checkpoints", json_object_new_object());
+                (void) background_task_add(c, &watch_background_task, "checkpoints", json_empty_object());
 }
 
 const BackgroundTask checkpoints_background_task = {
@@ -98,7 +99,7 @@ const BackgroundTask checkpoints_background_task = {
 
 void checkpoints_prune_soon(Core *c, const char *name)
 {
-        char *copy = domain_query_history(c, "checkpoint", name).inode != 0 ? strdup(name) : NULL;
+        char *copy = domain_query_history(c, "checkpoint", name).inode != 0 ? xstrdup(name) : NULL;
 
         if (copy)
                 (void) background_task_add(c, &prune_background_task, name, copy);

@@ -32,11 +32,12 @@ static int shut_down(Job *j, const Guest *g, struct storaged_error *err)
 static int check_not_managed(Job *j, const Guest *g, const char *state, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore store = { 0 };
-        int resource = HA_NONE,
-            r = ha_is_used(job_get_core(j)) ? job_ha_store_load_one(j, g->name, &store, &resource, err) : 0;
+        int resource = HA_NONE;
 
-        if (r < 0 || resource == HA_NONE || !ha_store_is_managed(&store, resource))
-                return r;
+        if (ha_is_used(job_get_core(j)))
+                TRY(job_ha_store_load_one(j, g->name, &store, &resource, err));
+        if (resource == HA_NONE || !ha_store_is_managed(&store, resource))
+                return 0;
         return error_set(err, -EBUSY, MSG(GUEST_UNDER_HA, "guest %s is under HA: run `ha-manager set %s --state %s`"),
                          g->id, store.policy.resources[resource].section->id, state);
 }

@@ -2,12 +2,13 @@
 /* Exports a running libvirt guest to a directory. qemu-img copies the disks from a pull backup (pull-backup.h). */
 #include "modules/libvirt/export.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/guest/agent.h"
 #include "modules/libvirt/pull-backup.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define COPY_TIMEOUT_S (7 * 24 * 3600)
@@ -26,18 +27,18 @@ static void export_deinit(Export *x)
 
 static int ask(Job *j, const Export *x, const char *op, json_object **ret, struct storaged_error *err)
 {
-        return job_guest_agent(j, x->guest, NULL, op, TEXTS("directory", x->directory), ret, err);
+        return job_guest_agent(j, x->guest, NULL, op, JSON_OBJECT(J_STRING("directory", x->directory)), ret, err);
 }
 
 static int copy_disk(Job *j, const Export *x, const char *disk, struct storaged_error *err)
 {
-        AUTO_JSON *source = TEXTS("driver", "raw", "file.driver", "nbd", "file.export", disk, "file.server.type",
-                                  "unix", "file.server.path", x->backup.socket);
+        AUTO_JSON *source =
+                JSON_OBJECT(J_STRING("driver", "raw"), J_STRING("file.driver", "nbd"), J_STRING("file.export", disk),
+                            J_STRING("file.server.type", "unix"), J_STRING("file.server.path", x->backup.socket));
         AUTO(freep) char *from = NULL, *to = NULL;
 
-        if (!source || str_printf(&from, "json:%s", json_text(source)) < 0 ||
-            str_printf(&to, "%s/%s-%s.qcow2.partial", x->directory, disk, json_get_string(x->files, "stamp")) < 0)
-                return error_oom(err);
+        from = xasprintf("json:%s", json_text(source));
+        to = xasprintf("%s/%s-%s.qcow2.partial", x->directory, disk, json_get_string(x->files, "stamp"));
         job_log(j, "copying %s", disk);
         return job_run(j, (const char *[]) { "qemu-img", "convert", "-t", "writeback", "-O", "qcow2", from, to, NULL },
                        COPY_TIMEOUT_S, NULL, err);

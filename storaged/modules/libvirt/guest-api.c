@@ -4,6 +4,7 @@
 #include "api/params-decode.h"
 #include "api/route.h"
 #include "api/visible.h"
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest-domain/stranded.h"
@@ -96,9 +97,12 @@ static int keep_visible_guests(const Request *r, json_object *policy, const char
 
         for (size_t i = 0; n >= 0 && i < all.n; i++)
                 if (guest_is_visible(r, all.items[i], NULL))
-                        n = strlist_adds(&shown, all.items[i]);
+                        strlist_append(&shown, all.items[i]);
         text = n < 0 ? NULL : strlist_join(&shown, ",");
-        return text ? json_add_string(policy, key, text) : -ENOMEM;
+        if (!text)
+                return -ENOMEM;
+        JSON_SET(policy, J_STRING(key, text));
+        return 0;
 }
 
 /*

@@ -7,7 +7,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-domain/ceph-login.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 static bool is_target(const char *target)
@@ -29,7 +29,7 @@ int job_new_disk_describe(Job *j, const char *volid, const char *target, json_ob
                         MSG(INVALID_TARGET_USE_NAME_SUCH_VDA, "invalid target '%s': use a name such as vda or sdb"),
                         target);
         TRY(volid_split(volid, storage, &volname, err));
-        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_object_new_object(), &volume, err));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_empty_object(), &volume, err));
         format = json_get_string(volume, "format");
         if (!str_eq(format, "raw") && !str_eq(format, "qcow2") && !str_eq(format, "vmdk"))
                 return error_set_param(err, -EINVAL, "volume",
@@ -37,9 +37,9 @@ int job_new_disk_describe(Job *j, const char *volid, const char *target, json_ob
                                            "volume '%s' is not a disk image: choose a raw, qcow2 or vmdk volume"),
                                        volid);
         TRY(job_ceph_login_check(j, storage, err));
-        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_object_new_object(), &place, err));
-        args = TEXTS("to", volid, "path", json_get_string(place, "path"), "format", format, "disk", target);
-        if (json_add_uint(args, "size", json_get_uint(volume, "size", 0)) < 0)
-                return error_oom(err);
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_empty_object(), &place, err));
+        args = JSON_OBJECT(J_STRING("to", volid), J_STRING("path", json_get_string(place, "path")),
+                           J_STRING("format", format), J_STRING("disk", target));
+        JSON_SET(args, J_UINT("size", json_get_uint(volume, "size", 0)));
         return job_agent(j, AGENT_LIBVIRT, "new-disk", NULL, args, ret, err);
 }

@@ -6,6 +6,7 @@
  */
 #include "modules/libvirt/pull-backup.h"
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/try.h"
 #include "core/config/options.h"
@@ -14,7 +15,6 @@
 #include "modules/guest/agent.h"
 #include "modules/guest-control/frozen.h"
 #include "modules/guest/record-kinds.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 #define CHECK_USEC (50 * USEC_PER_MSEC)
@@ -76,8 +76,9 @@ static int end_backup(Job *j, const char *uuid, json_object *options, bool may_b
         AUTO_JSON *run = load_frozen_run(job_get_core(j), uuid);
         const bool had_agent = run && !guest_process_has_ended(run, 0);
         int r = job_guest_agent(j, &g, NULL, "export-end",
-                                TEXTS("thaw", may_be_frozen ? "1" : NULL, "had-agent", had_agent ? "1" : NULL), NULL,
-                                err);
+                                JSON_OBJECT(J_STRING("thaw", may_be_frozen ? "1" : NULL),
+                                            J_STRING("had-agent", had_agent ? "1" : NULL)),
+                                NULL, err);
 
         if (run)
                 frozen_note(job_get_core(j), run, had_agent && r < 0 && r != -ESRCH);
@@ -97,7 +98,7 @@ static int end_or_defer(Job *j, void *session, struct storaged_error *err)
         job_undo(j);
         if (end_backup(j, s->guest->uuid, s->options, s->may_be_frozen, err) < 0)
                 (void) background_task_add(job_get_core(j), &pull_backup_background_task, s->guest->uuid,
-                                           strdup(s->guest->uuid));
+                                           xstrdup(s->guest->uuid));
         s->is_ended = true;
         job_wake(s->timer);
         return 0;
@@ -236,7 +237,7 @@ static void on_start(Core *c, const BackgroundEvent *e)
         (void) e;
         (void) record_list_names(&c->paths, &export_record_kind, &uuids, NULL);
         VEC_EACH (uuid, &uuids)
-                (void) background_task_add(c, &pull_backup_background_task, *uuid, strdup(*uuid));
+                (void) background_task_add(c, &pull_backup_background_task, *uuid, xstrdup(*uuid));
 }
 
 const BackgroundTask pull_backup_background_task = {

@@ -26,7 +26,7 @@
 #include "modules/guest/volumes.h"
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 typedef struct Recovery {
@@ -153,10 +153,8 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
         bool is_proven = rec->options.is_forced || (m && m->is_confirmed_off);
 
         VEC_EACH (volume, &rec->volumes) {
-                int r = volume->lease == DISK_REF_LEASE_READ ? 0 : check_volume(j, rec, volume, err);
+                int r = TRY(volume->lease == DISK_REF_LEASE_READ ? 0 : check_volume(j, rec, volume, err));
 
-                if (r < 0)
-                        return r;
                 is_proven |= r > 0;
         }
         return is_proven ? 0 : node_check_gone(job_get_core(j), rec->guest->node, err);
@@ -235,7 +233,7 @@ static int check(Job *j, Recovery *rec, struct storaged_error *err)
 static int take_volume(Job *j, const Recovery *rec, const char *volid, struct storaged_error *err)
 {
         const char *node = rec->guest->node;
-        AUTO_JSON *args = TEXTS("dead_nodes", node, "word", proof_word_names[get_word(rec)]);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("dead_nodes", node), J_STRING("word", proof_word_names[get_word(rec)]));
         AUTO(freep) VolumeRecords *v = NULL;
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
@@ -245,8 +243,7 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         TRY(job_read_records(j, volid, &v, err));
         if (!volume_is_held_by(v, node))
                 return 0;
-        if (json_add_bool01(args, "force", true) < 0)
-                return error_oom(err);
+        JSON_SET(args, J_BOOL01("force", true));
         return job_volume(j, &call, NULL, err);
 }
 
@@ -275,10 +272,9 @@ static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
         job_undo(j); /* finish or revert the takeover even if the task is stopped */
         if (r < 0 && !rec->is_defined_here && job_domain_do(j, name, DOMAIN_UNDEFINE, &why) < 0)
                 job_log(j, "WARN: %s", why.text);
-        if (r >= 0)
-                r = job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err);
         if (r < 0)
                 return r;
+        TRY(job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err));
         return job_domain_publish(j, name, err);
 }
 

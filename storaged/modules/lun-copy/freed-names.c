@@ -25,7 +25,7 @@ static json_object *parse(const char *text, size_t len)
 
         if (json_parse(text, len, &record) >= 0 && json_object_is_type(json_get(record, "names"), json_type_object))
                 return TAKE(record);
-        return JSON_OBJECT(J_UINT("version", 1), J_VALUE("names", json_object_new_object()));
+        return JSON_OBJECT(J_UINT("version", 1), J_VALUE("names", json_empty_object()));
 }
 
 int job_freed_names_read(Job *j, json_object **ret, struct storaged_error *err)

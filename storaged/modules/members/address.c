@@ -9,9 +9,11 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "core/job/thread.h"
+#include "wire/json-literal.h"
 
 const char *const link_params[COROCONF_LINKS] = {
         "link0", "link1", "link2", "link3", "link4", "link5", "link6", "link7"
@@ -33,20 +35,19 @@ static bool format_address(const struct sockaddr *a, char ret[static INET6_ADDRS
 static int list_own(StrList *ret)
 {
         struct ifaddrs *all;
-        int r = 0;
 
         if (getifaddrs(&all) < 0)
                 return -errno;
-        for (const struct ifaddrs *a = all; a && r >= 0; a = a->ifa_next) {
+        for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
                 char text[INET6_ADDRSTRLEN];
 
                 if (!format_address(a->ifa_addr, text))
                         continue;
                 if (!str_skip(text, "127.") && !str_eq(text, "::1") && !strchr(text, '%'))
-                        r = strlist_adds(ret, text);
+                        strlist_append(ret, text);
         }
         freeifaddrs(all);
-        return r;
+        return 0;
 }
 
 static bool find_named(const char *name, const StrList *own, char ret[static INET6_ADDRSTRLEN])
@@ -121,9 +122,9 @@ int link_set_parse(json_object *args, LinkSet *ret, struct storaged_error *err)
 
 int job_link_set_resolve(Job *j, json_object *args, LinkSet *ret, struct storaged_error *err)
 {
-        int r = link_set_parse(args, ret, err);
+        int r = TRY(link_set_parse(args, ret, err));
 
-        for (unsigned i = 0; r >= 0 && i < COROCONF_LINKS; i++)
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
                 if (ret->items[i].address[0] || (i == 0 && ret->n == 0))
                         r = job_address_resolve(j, &ret->items[i], err);
         return r;
@@ -133,8 +134,10 @@ int link_set_add_node(const LinkSet *links, json_object *conf, const char *name,
 {
         json_object *node = coroconf_append(json_get(conf, "nodelist"), "node");
 
-        if (json_add_string(node, "name", name) < 0 || coroconf_set_number(node, "nodeid", id) < 0 ||
-            coroconf_set_number(node, "quorum_votes", votes) < 0)
+        if (!node)
+                return -ENOMEM;
+        JSON_SET(node, J_STRING("name", name));
+        if (coroconf_set_number(node, "nodeid", id) < 0 || coroconf_set_number(node, "quorum_votes", votes) < 0)
                 return -ENOMEM;
         for (unsigned i = 0; i < COROCONF_LINKS; i++)
                 if (links->items[i].address[0] && coroconf_set_address(node, i, links->items[i].address) < 0)

@@ -206,13 +206,13 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                      "there, which gives it its vote last"),
                                  a->name);
         if (r >= 0)
-                r = drop_fence_device(j, a, err);
+                r = TRY(drop_fence_device(j, a, err));
         /*
          * Remove the HA record of a former node with this name. HA would otherwise apply its evidence that the former
          * node is off to the new node.
          */
         if (r >= 0 && !old)
-                r = job_record_remove(j, &ha_node_record_kind, a->name, NULL, err);
+                r = TRY(job_record_remove(j, &ha_node_record_kind, a->name, NULL, err));
         return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
 

@@ -29,6 +29,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 #include "wire/config/coroconf.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
 #define TIMEOUT_S 120
@@ -289,8 +290,8 @@ static const Step join_steps[] = {
 
 static int note(Job *j, json_object *plan, const char *key, const char *value, struct storaged_error *err)
 {
-        return json_add_string(plan, key, value) < 0 ? error_oom(err)
-                                                     : job_record_write(j, &join_record_kind, NULL, plan, NULL, err);
+        JSON_SET(plan, J_STRING(key, value));
+        return job_record_write(j, &join_record_kind, NULL, plan, NULL, err);
 }
 
 static int forget(Job *j, struct storaged_error *err)
@@ -381,26 +382,26 @@ static int remember(Job *j, json_object *plan, const char *key, const char *file
 
         if (!member_file_exists(job_get_core(j), file))
                 return 0;
-        r = job_member_read(j, file, &bytes, &len, err);
-        return r >= 0 && json_add_new(plan, key, join_key_to_json(bytes, len)) < 0 ? error_oom(err) : r;
+        r = TRY(job_member_read(j, file, &bytes, &len, err));
+        JSON_SET(plan, J_VALUE(key, json_checked(join_key_to_json(bytes, len))));
+        return r;
 }
 
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
 {
         TRY(remember(j, plan, "old_conf", FILE_OWN_CONF, err));
         TRY(remember(j, plan, "old_authkey", FILE_AUTHKEY, err));
-        if (json_add_bool01(plan, "was_plain", is_plain(job_get_core(j))) < 0)
-                return error_oom(err);
+        JSON_SET(plan, J_BOOL01("was_plain", is_plain(job_get_core(j))));
         return proceed(j, plan, err);
 }
 
 static int resume(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
-        int r = job_record_read(j, &join_record_kind, NULL, &plan, err);
+        int r = TRY(job_record_read(j, &join_record_kind, NULL, &plan, err));
 
         (void) args, (void) ret;
-        return r < 0 || !plan ? r : proceed(j, plan, err);
+        return !plan ? r : proceed(j, plan, err);
 }
 
 static void on_resumed(void *userdata, const Reply *reply, const struct storaged_error *err)

@@ -24,6 +24,7 @@
 #include "modules/members/command.h"
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define LOCK_NAME "file-corosync_conf" /* the same lock name that Proxmox VE uses */
@@ -62,12 +63,12 @@ static int write_candidate(Job *j, const char *text, struct storaged_error *err)
         AUTO(freep) char *verbose = NULL;
         AUTO_JSON *conf = NULL;
         int r = coroconf_parse(text, &conf, err);
-        json_object *logging = r < 0 ? NULL : json_ensure(conf, "logging", json_object_new_object);
+        json_object *logging = r < 0 ? NULL : json_ensure(conf, "logging", json_empty_object);
 
         if (r < 0)
                 return r;
-        if (json_object_is_type(logging, json_type_object) && json_add_string(logging, "to_stderr", "yes") < 0)
-                return error_oom(err);
+        if (json_object_is_type(logging, json_type_object))
+                JSON_SET(logging, J_STRING("to_stderr", "yes"));
         verbose = coroconf_format(conf);
         return verbose ? job_member_write(j, FILE_CANDIDATE, verbose, strlen(verbose), 0600, NULL, err)
                        : error_oom(err);

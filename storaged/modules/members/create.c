@@ -9,6 +9,7 @@
 #include "modules/members/bootstrap.h"
 #include "modules/members/command.h"
 #include "modules/members/files.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
 #define KEY_SIZE 256
@@ -25,8 +26,8 @@ static char *make_conf(const char *node, json_object *args, const LinkSet *links
         AUTO_JSON *conf = json_tokener_parse(defaults);
         json_object *totem = json_get(conf, "totem");
 
-        if (json_add_string(totem, "cluster_name", json_get_string(args, "clustername")) < 0 ||
-            coroconf_set_number(totem, "token_coefficient",
+        JSON_SET(totem, J_STRING("cluster_name", json_get_string(args, "clustername")));
+        if (coroconf_set_number(totem, "token_coefficient",
                                 coroconf_get_number(args, "token-coefficient", TOKEN_COEFFICIENT_MS)) < 0 ||
             link_set_add_node(links, conf, node, coroconf_get_number(args, "nodeid", 1),
                               coroconf_get_number(args, "votes", 1)) < 0)
@@ -52,7 +53,7 @@ static int check_params(json_object *args, struct storaged_error *err)
 /* Creates the cluster. Corosync's key is always generated anew, because a former cluster may know an existing key. */
 static int create(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *plan = json_object_new_object();
+        AUTO_JSON *plan = json_empty_object();
         AUTO(freep) char *conf = NULL;
         const Core *c = job_get_core(j);
         uint8_t key[KEY_SIZE];
@@ -68,9 +69,10 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         if (getentropy(key, sizeof(key)) < 0)
                 return error_set(err, -EIO, MSG(CANNOT_MAKE_KEY, "can't make a key: %m"));
         conf = make_conf(c->node, args, &links);
-        if (!conf || json_add_string(plan, "corosync_conf", conf) < 0 ||
-            json_add_new(plan, "corosync_authkey", join_key_to_json(key, sizeof(key))) < 0)
+        if (!conf)
                 return error_oom(err);
+        JSON_SET(plan, J_STRING("corosync_conf", conf));
+        JSON_SET(plan, J_VALUE("corosync_authkey", json_checked(join_key_to_json(key, sizeof(key)))));
         return job_bootstrap_run(j, plan, err);
 }
 

@@ -2,6 +2,7 @@
 /* Checks of this node's membership, and of what former members have left behind. */
 #include "base/alloc.h"
 #include "base/message.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
@@ -53,9 +54,9 @@ static int report_links(Doctor *d, struct storaged_error *err)
 static int report_device(Doctor *d, struct storaged_error *err)
 {
         AUTO_JSON *status = NULL;
-        int r = command_qdevice_status.run(d->job, NULL, &status, err);
+        int r = TRY(command_qdevice_status.run(d->job, NULL, &status, err));
 
-        if (r >= 0 && !str_eq(json_get_string(status, "State"), "Connected"))
+        if (!str_eq(json_get_string(status, "State"), "Connected"))
                 doctor_row(
                         d, "warning", "QDEVICE_DOWN", NULL,
                         PUBLIC_MSG(

@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/thread.h"
 #include "wire/config/coroconf.h"
@@ -28,7 +29,8 @@ char *member_path(const Core *c, const char *file)
 {
         char *path = NULL;
 
-        return str_printf(&path, "%s%s", c->paths.root, file) < 0 ? NULL : path;
+        path = xasprintf("%s%s", c->paths.root, file);
+        return path;
 }
 
 bool member_file_exists(const Core *c, const char *file)
@@ -104,8 +106,8 @@ int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error
 static int write_file(Core *c, void *data, struct storaged_error *err)
 {
         const FileAccess *a = data;
-        AUTO(freep) char *copy = strdup(a->path);
-        int r = copy ? fs_mkdir_p(dirname(copy), 0755) : -ENOMEM;
+        AUTO(freep) char *copy = xstrdup(a->path);
+        int r = fs_mkdir_p(dirname(copy), 0755);
 
         (void) c;
         if (r >= 0 && a->data)

@@ -48,10 +48,9 @@ static int check_params(json_object *args, struct storaged_error *err)
                 if (!json_get(args, needed[i]))
                         return error_set_param(err, -EINVAL, needed[i],
                                                MSG(REQUIRED_WITHOUT_TOKEN, "required without a token"));
-        if (r >= 0)
-                r = check_host(args, err);
         if (r < 0)
                 return r;
+        TRY(check_host(args, err));
         return link_set_parse(args, &links, err);
 }
 
@@ -102,13 +101,12 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
         bool is_v6 = strchr(call.host, ':');
         int r;
 
-        if (strbuf_error(form) < 0 ||
-            str_printf(&request,
-                       "POST /api2/json%s HTTP/1.1\r\nHost: %s%s%s:%s\r\nConnection: close\r\n%sContent-Type: "
-                       "application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n\r\n%s",
-                       path, is_v6 ? "[" : "", call.host, is_v6 ? "]" : "", call.port, headers, form->len,
-                       form->data) < 0)
+        if (strbuf_error(form) < 0)
                 return error_oom(err);
+        request = xasprintf("POST /api2/json%s HTTP/1.1\r\nHost: %s%s%s:%s\r\nConnection: close\r\n%sContent-Type: "
+                            "application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n\r\n%s",
+                            path, is_v6 ? "[" : "", call.host, is_v6 ? "]" : "", call.port, headers, form->len,
+                            form->data);
         call.request = request;
         r = job_thread(j, "asking the cluster", pinned_call, &call, err);
         explicit_bzero(request, strlen(request));
@@ -207,14 +205,14 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
         return post(j, &member, path, headers ?: "", &form, ret, err);
 }
 
-static int copy(json_object *to, json_object *from, const char *key)
+static void copy(json_object *to, json_object *from, const char *key)
 {
-        return json_add(to, key, json_object_get(json_get(from, key)));
+        json_set_or_null(to, key, json_object_get(json_get(from, key)));
 }
 
 static int join(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = NULL, *conf = NULL, *plan = json_object_new_object();
+        AUTO_JSON *answer = NULL, *conf = NULL, *plan = json_empty_object();
         AUTO(freep) char *backup = NULL;
         json_object *warnings;
 
@@ -230,10 +228,11 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
                 job_log(j, "warning: %s", json_object_get_string(json_object_array_get_idx(warnings, i)) ?: "");
         backup = xasprintf(BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME));
         JSON_SET(plan, J_STRING("backup", backup));
-        if (copy(plan, answer, "corosync_conf") < 0 || copy(plan, answer, "corosync_authkey") < 0)
-                return error_oom(err);
-        if (copy(plan, args, "votes") < 0 || copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
-                return error_oom(err);
+        copy(plan, answer, "corosync_conf");
+        copy(plan, answer, "corosync_authkey");
+        copy(plan, args, "votes");
+        copy(plan, args, "timeout");
+        copy(plan, args, "force");
         return job_bootstrap_run(j, plan, err);
 }
 
@@ -245,10 +244,9 @@ static int get_fingerprint(Job *j, json_object *args, json_object **ret, struct 
 {
         PinnedCall call = { .host = json_get_string(args, "hostname"),
                             .port = json_get_string(args, "port") ?: DEFAULT_PORT };
-        int r = job_thread(j, "asking the cluster", pinned_call, &call, err);
+        int r = TRY(job_thread(j, "asking the cluster", pinned_call, &call, err));
 
-        if (r >= 0)
-                *ret = json_object_new_string(call.found);
+        *ret = json_object_new_string(call.found);
         return r;
 }
 

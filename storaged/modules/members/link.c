@@ -54,8 +54,8 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
         coroconf_remove(totem, "interface", coroconf_find_interface(conf, c->link));
         if (section && !json_get(totem, "interface"))
                 JSON_SET(totem, J_VALUE("interface", json_array()));
-        if (section && json_push(json_get(totem, "interface"), json_object_get(section)) < 0)
-                return error_oom(err);
+        if (section)
+                json_array_append(json_get(totem, "interface"), json_object_get(section));
         return conf_check_online(job_get_core(j), conf, err);
 }
 
@@ -290,17 +290,17 @@ const MemberCommand command_link_check = { .is_change = true, .run = check };
 
 static int list(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *stats = NULL, *rows = json_object_new_array();
+        AUTO_JSON *conf = NULL, *stats = NULL, *rows = json_array();
         int r = job_conf_read_if_any(j, &conf, err);
 
         (void) args;
         if (conf)
-                r = job_runtime_read(j, "stats", "stats.knet.", &stats, err);
+                r = TRY(job_runtime_read(j, "stats", "stats.knet.", &stats, err));
         if (r < 0)
                 return r;
         for (unsigned link = 0; link < COROCONF_LINKS; link++)
                 for (size_t i = 0; coroconf_has_link(conf, link) && i < coroconf_count_nodes(conf); i++) {
-                        AUTO_JSON *row = json_object_new_object();
+                        AUTO_JSON *row = json_empty_object();
                         json_object *node = coroconf_get_node(conf, i);
 
                         JSON_SET(row, J_UINT("link", link), J_STRING("node", coroconf_get_name(node)),
@@ -308,8 +308,7 @@ static int list(Job *j, json_object *args, json_object **ret, struct storaged_er
                                  J_UINT("priority", coroconf_get_number(coroconf_find_interface(conf, link),
                                                                         "knet_link_priority", 0)),
                                  J_BOOL01("connected", is_connected(job_get_core(j), stats, node, link)));
-                        if (json_push(rows, TAKE(row)) < 0)
-                                return error_oom(err);
+                        json_array_append(rows, TAKE(row));
                 }
         *ret = TAKE(rows);
         return 0;

@@ -88,11 +88,9 @@ static int check_in_use(Job *j, void *unused, struct storaged_error *err)
 {
         AUTO(freep) char *key = NULL;
         Core *c = job_get_core(j);
-        int r = job_member_read(j, "/var/lib/storaged/node.key", &key, NULL, err);
+        int r = TRY(job_member_read(j, "/var/lib/storaged/node.key", &key, NULL, err));
 
         (void) unused;
-        if (r < 0)
-                return r;
         if (links_has_other_key(c->links, key))
                 r = error_set(err, -ETIME,
                               MSG(NODE_NOT_USE_NEW_KEY_YET,

@@ -39,7 +39,10 @@ static int get_base64(Job *j, json_object *to, const char *key, const char *file
 
         TRY(job_member_read(j, file, &bytes, &len, err));
         text = join_encode_base64(bytes, len);
-        return !text || json_add_string(to, key, text) < 0 ? error_oom(err) : 0;
+        if (!text)
+                return error_oom(err);
+        JSON_SET(to, J_STRING(key, text));
+        return 0;
 }
 
 /* Runs certutil in the directory WORK. `words` has at most 7 items. */
@@ -77,14 +80,12 @@ static int check_cluster(Job *j, json_object *args, json_object **ret_conf, stru
 
 static int request(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *answer = json_object_new_object();
+        AUTO_JSON *conf = NULL, *answer = json_empty_object();
         AUTO(freep) char *subject = NULL;
         uint8_t noise[64];
-        int r = check_cluster(j, args, &conf, err);
+        TRY(check_cluster(j, args, &conf, err));
         const char *name = json_get_string(json_get(conf, "totem"), "cluster_name") ?: "";
 
-        if (r < 0)
-                return r;
         if (getentropy(noise, sizeof(noise)) < 0)
                 return error_set(err, -EIO, MSG(CANNOT_MAKE_KEY, "can't make a key: %m"));
         subject = xasprintf("CN=%s", name);
@@ -170,13 +171,13 @@ static int distribute_store(Job *j, json_object *files, struct storaged_error *e
 
 static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *device = NULL, *files = json_object_new_object();
+        AUTO_JSON *conf = NULL, *device = NULL, *files = json_empty_object();
         int r = check_cluster(j, args, &conf, err);
 
         (void) ret;
         device = make_section(json_get_string(args, "address"), coroconf_count_nodes(conf) % 2 == 0);
         if (r >= 0)
-                r = device ? complete_store(j, args, files, err) : error_oom(err);
+                r = complete_store(j, args, files, err);
         job_undo(j);
         if (r < 0)
                 return r;

@@ -15,6 +15,7 @@
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
+#include "wire/json-literal.h"
 
 /* Parses the status of corosync-qdevice, which has lines of the form "KEY:<tabs>VALUE". */
 static int read_status(Job *j, json_object *status, struct storaged_error *err)
@@ -31,20 +32,20 @@ static int read_status(Job *j, json_object *status, struct storaged_error *err)
                 const char *key = strsep(&value, ":");
 
                 for (size_t i = 0; value && i < sizeof(keys) / sizeof(keys[0]); i++)
-                        if (str_eq(key, keys[i]) && json_add_string(status, key, value + strspn(value, " \t")) < 0)
-                                return error_oom(err);
+                        if (str_eq(key, keys[i]))
+                                JSON_SET(status, J_STRING(key, value + strspn(value, " \t")));
         }
         return r;
 }
 
 static int show_status(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *status = json_object_new_object();
+        AUTO_JSON *conf = NULL, *status = json_empty_object();
         int r = job_conf_read_if_any(j, &conf, err);
 
         (void) args;
         if (coroconf_get_device(conf))
-                r = read_status(j, status, err);
+                r = TRY(read_status(j, status, err));
         if (r >= 0)
                 *ret = TAKE(status);
         return r;
@@ -54,10 +55,10 @@ const MemberCommand command_qdevice_status = { .run = show_status };
 
 static int check_here(Job *j, bool needs_server, struct storaged_error *err)
 {
-        AUTO_JSON *status = json_object_new_object();
-        int r = read_status(j, status, err);
+        AUTO_JSON *status = json_empty_object();
+        int r = TRY(read_status(j, status, err));
 
-        if (r >= 0 && needs_server && !str_eq(json_get_string(status, "State"), "Connected"))
+        if (needs_server && !str_eq(json_get_string(status, "State"), "Connected"))
                 return error_set(err, -EAGAIN,
                                  "no connection to corosync-qnetd: check that it runs, and that TCP port 5403 is open");
         return r;
@@ -97,8 +98,8 @@ static int edit_device(Job *j, json_object *conf, void *device, struct storaged_
         json_object_object_del(quorum, "device");
         if (conf_drop_overrides(conf) < 0)
                 return error_oom(err);
-        if (device && json_add(quorum, "device", json_object_get(device)) < 0)
-                return error_oom(err);
+        if (device)
+                JSON_SET(quorum, J_VALUE("device", json_object_get(device)));
         return conf_check_online(job_get_core(j), conf, err);
 }
 

@@ -17,7 +17,7 @@
 int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **ret, struct storaged_error *err)
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        AUTO_JSON *keys = json_object_new_object();
+        AUTO_JSON *keys = json_empty_object();
 
         TRY(job_run(j, (const char *[]) { "corosync-cmapctl", "-m", map, prefix, NULL }, RUNTIME_TIMEOUT_S, &result,
                     err));

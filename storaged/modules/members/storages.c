@@ -10,10 +10,10 @@
 #include "wire/json-rows.h"
 
 /* Describes where a storage is. That includes its path, by which guests name their disks. */
-static int describe(const StorageConfig *s, char **ret)
+static void describe(const StorageConfig *s, char **ret)
 {
-        return str_printf(ret, "%s %s %s %s", s->id, s->type_name, storage_get_source(s),
-                          storage_config_get(s, "path") ?: "");
+        *ret = xasprintf("%s %s %s %s", s->id, s->type_name, storage_get_source(s),
+                         storage_config_get(s, "path") ?: "");
 }
 
 static bool is_needed(const Inventory *guests, const char *id)
@@ -61,8 +61,7 @@ int job_member_list_storages(Job *j, StrBuf *ret, struct storaged_error *err)
 
                 if (!s)
                         continue;
-                if (describe(s, &entry) < 0)
-                        return error_oom(err);
+                describe(s, &entry);
                 strbuf_addf(ret, "%s;", entry);
         }
         return strbuf_error(ret) < 0 ? error_oom(err) : job_check_stop(j, err);
@@ -75,11 +74,11 @@ int member_check_storages(const Core *c, const char *node, const char *list, str
         if (strlist_split(&wanted, list, ";") < 0)
                 return error_oom(err);
         VEC_EACH (entry, &wanted) {
-                AUTO(freep) char *id = strndup(*entry, strcspn(*entry, " ")), *ours = NULL;
-                const StorageConfig *s = id ? config_find(c->config, id) : NULL;
+                AUTO(freep) char *id = xstrndup(*entry, strcspn(*entry, " ")), *ours = NULL;
+                const StorageConfig *s = config_find(c->config, id);
 
-                if (!id || (s && describe(s, &ours) < 0))
-                        return error_oom(err);
+                if (s)
+                        describe(s, &ours);
                 if (!s || !storage_config_is_enabled_on(s, node) || !str_eq(ours, *entry))
                         return error_set(err, -EBUSY,
                                          MSG(NODE_LOSE_STORAGE_DISKS,

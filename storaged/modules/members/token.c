@@ -142,8 +142,9 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
         if (getentropy(bytes, sizeof(bytes)) < 0)
                 return error_set(err, -EIO, MSG(CANNOT_MAKE_SECRET, "can't make a secret: %m"));
         secret = join_encode_base64(bytes, sizeof(bytes));
-        if (!secret || json_add_string(token, "secret", secret) < 0)
+        if (!secret)
                 return error_oom(err);
+        JSON_SET(token, J_STRING("secret", secret));
         (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
         TRY(make_name(j, secret, name, err));
         return job_record_write_text(j, &join_token_record_kind, name, expiry, NULL, err);
@@ -151,7 +152,7 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
 
 static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *token = json_object_new_object(), *answer = json_object_new_object();
+        AUTO_JSON *conf = NULL, *token = json_empty_object(), *answer = json_empty_object();
         AUTO(freep) char *encoded = NULL;
         int64_t end = time(NULL) + LIFE_S;
         const char *text;
@@ -164,8 +165,9 @@ static int make(Job *j, json_object *args, json_object **ret, struct storaged_er
         TRY(add_secret(j, token, end, err));
         text = json_text(token);
         encoded = text ? join_encode_base64(text, strlen(text)) : NULL;
-        if (!encoded || json_add_string(answer, "token", encoded) < 0 || json_add_int(answer, "expire", end) < 0)
+        if (!encoded)
                 return error_oom(err);
+        JSON_SET(answer, J_STRING("token", encoded), J_INT("expire", end));
         *ret = TAKE(answer);
         return 0;
 }

@@ -21,8 +21,7 @@ static int list_nodes(Job *j, json_object *args, json_object **ret, struct stora
         (void) args;
         TRY(job_conf_read_if_any(j, &conf, err));
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
-                if (json_add_string(node, "node", coroconf_get_name(node)) < 0)
-                        return error_oom(err);
+                JSON_SET(node, J_STRING("node", coroconf_get_name(node)));
         nodes = json_get(json_get(conf, "nodelist"), "node");
         *ret = nodes ? json_object_get(nodes) : json_array();
         return 0;
@@ -36,18 +35,19 @@ const MemberCommand command_nodes = { .run = list_nodes };
  */
 static json_object *totem_to_json(json_object *conf)
 {
-        AUTO_JSON *interfaces = json_object_new_object();
-        json_object *totem = json_get(conf, "totem");
+        AUTO_JSON *interfaces = json_empty_object();
+        json_object *totem = json_ensure(conf, "totem", json_empty_object);
 
         for (unsigned link = 0; link < COROCONF_LINKS; link++) {
                 json_object *section = coroconf_find_interface(conf, link);
+                const char key[] = { (char) ('0' + link), '\0' };
 
-                if (section &&
-                    json_add(interfaces, (char[]) { (char) ('0' + link), '\0' }, json_object_get(section)) < 0)
-                        return NULL;
+                if (section)
+                        JSON_SET(interfaces, J_VALUE(key, json_object_get(section)));
         }
         json_object_object_del(totem, "key");
-        return json_add_new(totem, "interface", TAKE(interfaces)) < 0 ? NULL : json_object_get(totem);
+        JSON_SET(totem, J_VALUE("interface", TAKE(interfaces)));
+        return json_object_get(totem);
 }
 
 static int show_totem(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -56,7 +56,7 @@ static int show_totem(Job *j, json_object *args, json_object **ret, struct stora
 
         (void) args;
         TRY(job_conf_read_if_any(j, &conf, err));
-        *ret = conf ? totem_to_json(conf) : json_object_new_object();
+        *ret = conf ? totem_to_json(conf) : json_empty_object();
         return 0;
 }
 
@@ -64,18 +64,18 @@ const MemberCommand command_totem = { .run = show_totem };
 
 static int add_contact(const Core *c, json_object *node)
 {
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         const Member *m = membership_find(c->members, coroconf_get_name(node));
 
-        if (https_cert_add_fingerprint(c, coroconf_get_name(node), row) < 0 ||
-            json_add_text(node, "pve_addr", m ? m->ip : "") < 0)
+        if (https_cert_add_fingerprint(c, coroconf_get_name(node), row) < 0)
                 return -ENOMEM;
-        return json_add_string(node, "pve_fp", json_get_string(row, "ssl_fingerprint"));
+        JSON_SET(node, J_TEXT("pve_addr", m ? m->ip : ""), J_STRING("pve_fp", json_get_string(row, "ssl_fingerprint")));
+        return 0;
 }
 
 static int show_join(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *conf = NULL, *info = json_object_new_object();
+        AUTO_JSON *conf = NULL, *info = json_empty_object();
         AUTO(freep) char *text = NULL;
         const Core *c = job_get_core(j);
         const char *preferred = json_get_string(args, "node") ?: c->node;
@@ -92,8 +92,7 @@ static int show_join(Job *j, json_object *args, json_object **ret, struct storag
         digest_sha1_hex(text, strlen(text), digest);
         JSON_SET(info, J_VALUE("nodelist", json_object_get(json_get(json_get(conf, "nodelist"), "node"))),
                  J_STRING("preferred_node", preferred), J_STRING("config_digest", digest));
-        if (json_add_new(info, "totem", totem_to_json(conf)) < 0)
-                return error_oom(err);
+        JSON_SET(info, J_VALUE("totem", json_checked(totem_to_json(conf))));
         *ret = TAKE(info);
         return 0;
 }

@@ -132,8 +132,8 @@ void autostart_cancel(const Core *c, const char *guest)
  */
 static int list_links(const Core *c, StrList *ret, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s" LINKS, c->paths.root) < 0 ? -ENOMEM : fs_list_dir(path, ret);
+        AUTO(freep) char *path = xasprintf("%s" LINKS, c->paths.root);
+        int r = fs_list_dir(path, ret);
 
         return r < 0 && r != -ENOENT ? error_set(err, r, MSG(CANNOT_READ, "can't read " LINKS ": %s"), strerror(-r))
                                      : 0;
@@ -220,9 +220,7 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
         const bool has_run = d.is_active || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED);
         if (has_run || !d.has_autostart)
                 return 0;
-        r = migration_get_manager()->has(j, g->name, err);
-        if (r < 0)
-                return r;
+        r = TRY(migration_get_manager()->has(j, g->name, err));
         return !r;
 }
 

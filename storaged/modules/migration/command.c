@@ -12,6 +12,7 @@
 #include "modules/guest-control/policy.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/rules.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PAUSE_USEC (100 * USEC_PER_MSEC)
@@ -129,15 +130,15 @@ static int choose_guests(Job *j, const Command *c, json_object *rows, struct sto
                 r = c->permit(job_get_core(j), c->request.user, g, list ? err : NULL);
                 if (r < 0 && list)
                         return r;
-                if (r >= 0 && json_add_string(json_push_object(rows), "guest", g->id) < 0)
-                        return error_oom(err);
+                if (r >= 0)
+                        JSON_SET(json_push_object(rows), J_STRING("guest", g->id));
         }
         return 0;
 }
 
 static void on_started(void *row, const Reply *reply, const struct storaged_error *err)
 {
-        (void) (err ? json_add_string(row, "error", err->text) : json_add(row, "upid", json_object_get(reply->data)));
+        JSON_SET(row, err ? J_STRING("error", err->text) : J_VALUE("upid", json_object_get(reply->data)));
 }
 
 static void subtask_free(void *data)
@@ -164,7 +165,7 @@ static void start_subtask(Core *core, const Command *c, json_object *row)
         Subtask *s;
 
         if (check_request(core, &c->request, &err) < 0) {
-                (void) json_add_string(row, "error", err.text);
+                JSON_SET(row, J_STRING("error", err.text));
                 return;
         }
         s = xcalloc(1, sizeof(*s));
@@ -204,8 +205,8 @@ static int collect(Job *j, Batch *b, struct storaged_error *err)
                         TRY(job_task_status(j, &task, &status, err));
                 if (status.state == TASK_RUNNING)
                         continue;
-                if (status.state == TASK_FAILED && json_add_string(row, "error", status.exit_status) < 0)
-                        return error_oom(err);
+                if (status.state == TASK_FAILED)
+                        JSON_SET(row, J_STRING("error", status.exit_status));
                 b->n_failed += status.state == TASK_FAILED;
                 job_log(j, "guest %s: %s", json_get_string(row, "guest"), json_get_string(row, "error") ?: "OK");
                 job_progress(j, ++b->n_ended, json_count_rows(b->rows));
@@ -245,7 +246,7 @@ static void stop_batch(Job *j, const Batch *b)
 
 static int migrate_all(Job *j, Command *c, json_object **ret, struct storaged_error *err)
 {
-        AUTO(batch_deinit) Batch b = { .rows = json_object_new_array() };
+        AUTO(batch_deinit) Batch b = { .rows = json_array() };
         AUTO_JSON *options = NULL;
         int r = b.rows ? job_read_options(j, &options, err) : error_oom(err);
 

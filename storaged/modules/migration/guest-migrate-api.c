@@ -28,11 +28,11 @@ static int permit_one(const Request *r, struct storaged_error *err)
 static int permit_all(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
-        int n = strlist_split(&guests, request_get(r, "vms") ?: "", ",; ");
+        int n = TRY(strlist_split(&guests, request_get(r, "vms") ?: "", ",; "));
 
-        for (size_t i = 0; n >= 0 && i < guests.n; i++)
-                n = permit_guest(r->core, r->user, &(Guest) { .id = guests.items[i] }, err);
-        return n < 0 || guests.n > 0 ? n : permit_guest(r->core, r->user, &(Guest) { 0 }, err);
+        for (size_t i = 0; i < guests.n; i++)
+                TRY(permit_guest(r->core, r->user, &(Guest) { .id = guests.items[i] }, err));
+        return guests.n > 0 ? n : permit_guest(r->core, r->user, &(Guest) { 0 }, err);
 }
 
 static MigrationRequest read_request(const Request *r)

@@ -16,7 +16,6 @@
 #include "modules/move/old-file.h"
 #include "wire/image/layout.h"
 #include "wire/command-name.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -99,21 +98,25 @@ static int add_disk(Job *j, const DiskRef *n, const char *from, const char *targ
 
 static int read_fingerprint(Job *j, const LocalMedium *d, char **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("path", d->path, "whole", d->is_base ? "1" : NULL), *answer = NULL;
-        int r = args ? job_libvirt_within(j, d->is_base ? BASE_USEC : MEDIUM_USEC, "fingerprint", args, &answer, err)
-                     : error_oom(err);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", d->path), J_STRING("whole", d->is_base ? "1" : NULL)),
+                  *answer = NULL;
+        int r = TRY(
+                args ? job_libvirt_within(j, d->is_base ? BASE_USEC : MEDIUM_USEC, "fingerprint", args, &answer, err)
+                     : error_oom(err));
 
-        if (r >= 0)
-                str_assign(ret, json_get_string(answer, "fingerprint"));
+        str_assign(ret, json_get_string(answer, "fingerprint"));
         return r;
 }
 
 static int add_medium(const DiskRef *n, Migration *m, struct storaged_error *err)
 {
-        LocalMedium *d = VEC_PUSH(&m->media, (LocalMedium) { 0 }) < 0 ? NULL : &m->media.items[m->media.n - 1];
+        VEC_APPEND(&m->media, (LocalMedium) { 0 });
+        LocalMedium *d = &m->media.items[m->media.n - 1];
 
-        if (!d || str_set(&d->slot, n->slot) < 0 || str_set(&d->path, n->path) < 0)
+        if (!d)
                 return error_oom(err);
+        str_assign(&d->slot, n->slot);
+        str_assign(&d->path, n->path);
         d->is_base = n->role == DISK_REF_BACKING;
         d->is_unused = !d->is_base && !n->is_attached;
         return 0;
@@ -229,8 +232,7 @@ int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, s
                         continue;
                 if (!d->is_unused)
                         return r;
-                if (json_push(warnings, json_object_new_string(err->text)) < 0)
-                        return error_oom(err);
+                json_array_append(warnings, json_string(err->text));
         }
         return 0;
 }
@@ -274,12 +276,11 @@ static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err
 static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *err)
 {
         AUTO_JSON *volid = NULL, *path = NULL;
-        json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
+        json_object *args = JSON_OBJECT(J_STRING("format", d->format), J_UINT("vmid", d->vmid));
 
         /* The source's layout is unknown here, and larger clusters could multiply the space that the copy takes. */
-        args = json_with(args, "cluster-max", json_object_new_uint64(LAYOUT_CLUSTER_MIN));
-        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
-                             json_with(args, "size", json_object_new_uint64(d->size)), &volid, err));
+        JSON_SET(args, J_UINT("cluster-max", LAYOUT_CLUSTER_MIN), J_UINT("size", d->size));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage, args, &volid, err));
         str_assign(&d->to, json_object_get_string(volid) ?: "");
         TRY(migration_enter(job_get_core(j), m, MIGRATION_WAITING, err));
         TRY(check_unclaimed(j, d->to, err));
@@ -304,7 +305,8 @@ int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err
         const Guest g = { .id = m->name, .uuid = m->uuid, .owner = GUEST_LIBVIRT };
 
         VEC_EACH (d, &m->disks)
-                TRY(job_guest_agent(j, &g, NULL, "grant", TEXTS("path", d->to_path, "disk", d->slot), NULL, err));
+                TRY(job_guest_agent(j, &g, NULL, "grant",
+                                    JSON_OBJECT(J_STRING("path", d->to_path), J_STRING("disk", d->slot)), NULL, err));
         return 0;
 }
 
@@ -315,12 +317,11 @@ static bool is_sparse_raw(const LocalDisk *d)
 
 json_object *local_disks_describe(const Migration *m)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         VEC_EACH (d, &m->disks)
-                if (json_push(rows, TEXTS("slot", d->slot, "to", d->to_path, "sparse", is_sparse_raw(d) ? "1" : NULL)) <
-                    0)
-                        return NULL;
+                json_array_append(rows, JSON_OBJECT(J_STRING("slot", d->slot), J_STRING("to", d->to_path),
+                                                    J_STRING("sparse", is_sparse_raw(d) ? "1" : NULL)));
         return TAKE(rows);
 }
 
@@ -375,7 +376,7 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
 static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
 {
         AUTO_JSON *snapshots = NULL;
-        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, volid, json_object_new_object(), &snapshots,
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, volid, json_empty_object(), &snapshots,
                                  err);
 
         if (r < 0 && r != -EOPNOTSUPP)
@@ -385,8 +386,7 @@ static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_
                         err, -EBUSY,
                         MSG(SNAPSHOTS_CANNOT_GO_ALONG_DELETE, "its snapshots can't go along: delete them first"));
         (void) job_migration_on_volume(j, volid, false, err);
-        return job_volume_by_id(j, (VolumeCall) { VOLUME_FREE }, volid,
-                                json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),
+        return job_volume_by_id(j, (VolumeCall) { VOLUME_FREE }, volid, JSON_OBJECT(J_BOOLEAN("if-unused", is_source)),
                                 NULL, err);
 }
 

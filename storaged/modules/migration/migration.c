@@ -5,6 +5,7 @@
  */
 #include "modules/migration/migration.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/record.h"
@@ -57,9 +58,8 @@ int migration_list(Core *c, json_object **ret, struct storaged_error *err)
 
                 free(TAKE(m->xml)); /* leave the definition out, because it may contain passwords */
                 row = migration_to_json(m);
-                if (json_add_bool01(row, "outgoing", migration_is_outgoing(m)) < 0 ||
-                    json_add_bool01(row, "busy", migration_has_guest(m)) < 0 || json_push(rows, TAKE(row)) < 0)
-                        return error_oom(err);
+                JSON_SET(row, J_BOOL01("outgoing", migration_is_outgoing(m)), J_BOOL01("busy", migration_has_guest(m)));
+                json_array_append(rows, TAKE(row));
         }
         *ret = TAKE(rows);
         return 0;
@@ -155,7 +155,7 @@ static const BackgroundTask journal_background_task = {
 
 void migration_watch(Core *c, const char *id)
 {
-        char *copy = background_task_has(c, &journal_background_task, id) ? NULL : strdup(id);
+        char *copy = background_task_has(c, &journal_background_task, id) ? NULL : xstrdup(id);
 
         if (copy && background_task_add(c, &journal_background_task, id, copy) == -ENOMEM)
                 background_task_schedule(c, &migration_background_task, PAUSE_USEC);

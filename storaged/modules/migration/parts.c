@@ -13,6 +13,7 @@
 #include "modules/guest-claim/start.h"
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define DISKS_USEC (30 * USEC_PER_SEC)
@@ -140,7 +141,7 @@ const StorageConfig *migration_find_storage(const Core *c, const char *volid)
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err)
 {
         return job_volume_by_id(j, (VolumeCall) { is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE }, volid,
-                                json_object_new_object(), NULL, err);
+                                json_empty_object(), NULL, err);
 }
 
 /* Deactivates the guest's volumes, which libvirt's hook has left to the migration. */

@@ -13,7 +13,7 @@
 
 static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
 {
-        json_object *rows = json_ensure(answer, "local_disks", json_object_new_array);
+        json_object *rows = json_ensure(answer, "local_disks", json_array);
 
         GUEST_EACH_DISK_REF (drive, g) {
                 const StorageConfig *s = migration_find_storage(c, drive->volid);
@@ -30,7 +30,7 @@ static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
 
 static int add_local_resources(Job *j, const Guest *g, json_object *answer, struct storaged_error *err)
 {
-        json_object *names = json_ensure(answer, "local_resources", json_object_new_array);
+        json_object *names = json_ensure(answer, "local_resources", json_array);
         AUTO(domain_deinit) Domain d = { 0 };
         int r = g->owner == GUEST_LIBVIRT ? job_domain_read(j, g->name, &d, err) : 0;
         size_t n = migration_count_host_devices(d.xml ?: "");
@@ -39,14 +39,14 @@ static int add_local_resources(Job *j, const Guest *g, json_object *answer, stru
                 char name[32];
 
                 (void) snprintf(name, sizeof(name), "hostdev%zu", i);
-                r = json_push(names, json_object_new_string(name)) < 0 ? error_oom(err) : 0;
+                json_array_append(names, json_string(name));
         }
         return names ? r : error_oom(err);
 }
 
 static int add_obstacles(const Core *c, const Guest *g, const char *node, json_object *o)
 {
-        json_object *ids = json_ensure(o, "unavailable_storages", json_object_new_array);
+        json_object *ids = json_ensure(o, "unavailable_storages", json_array);
         AUTO(strlist_deinit) StrList seen = STRLIST_INIT;
 
         GUEST_EACH_DISK_REF (drive, g) {
@@ -54,7 +54,7 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
 
                 if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id)) {
                         strlist_append(&seen, s->id);
-                        TRY(json_push(ids, json_object_new_string(s->id)));
+                        json_array_append(ids, json_string(s->id));
                 }
         }
         return ids ? 0 : -ENOMEM;
@@ -82,10 +82,12 @@ static int add_node(Job *j, const MigrationRequest *q, const Guest *g, const cha
         struct storaged_error why = STORAGED_ERROR_INIT;
         json_object *o;
 
-        if (check_node(j, g, &request, &why) >= 0)
-                return json_push(json_get(answer, "allowed_nodes"), json_object_new_string(node));
-        o = json_ensure(json_get(answer, "not_allowed_nodes"), node, json_object_new_object);
-        TRY(json_add_string(o, "reason", why.text));
+        if (check_node(j, g, &request, &why) >= 0) {
+                json_array_append(json_get(answer, "allowed_nodes"), json_string(node));
+                return 0;
+        }
+        o = json_ensure(json_get(answer, "not_allowed_nodes"), node, json_empty_object);
+        JSON_SET(o, J_STRING("reason", why.text));
         return add_obstacles(job_get_core(j), g, node, o);
 }
 
@@ -104,7 +106,7 @@ int job_migration_preconditions(Job *j, const MigrationRequest *q, json_object *
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         const Guest *g = NULL;
 
         job_rename(j, NULL, q->guest);

@@ -23,7 +23,6 @@
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -53,7 +52,7 @@ static int list_addresses(StrList *ret)
 
                 if (is_ip && getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
                                          NI_NUMERICHOST) == 0)
-                        r = strlist_adds(ret, text);
+                        strlist_append(ret, text);
         }
         if (all)
                 freeifaddrs(all);
@@ -69,13 +68,13 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
 
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_LIST_ADDRESSES, "can't list its addresses: %s"), strerror(-r));
-        r = network ? migration_choose_address(&all, network, &address, err) : 0;
-        if (r >= 0 && !address[0])
+        if (network)
+                TRY(migration_choose_address(&all, network, &address, err));
+        if (!address[0])
                 return error_set(err, -EADDRNOTAVAIL,
                                  MSG(ADDRESS_NOT_KNOWN, "its address is not known: name a migration network"));
-        if (r < 0)
-                return r;
-        return json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
+        JSON_SET(answer, J_STRING("address", address));
+        return 0;
 }
 
 /* Checks that this node can take the guest. *ret is {"uid", "gid", "address"?, "warnings"?}. */
@@ -85,8 +84,8 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
         Core *c = job_get_core(j);
         int r = migration_check_alone(c, v->source_journal.name, &why);
 
-        if (r >= 0 && json_add_string(v->args, "definition", v->source_journal.xml) < 0)
-                return error_oom(err);
+        if (r >= 0)
+                JSON_SET(v->args, J_STRING("definition", v->source_journal.xml));
         if (r >= 0)
                 r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why);
         if (r >= 0 && v->source_journal.is_online)
@@ -104,7 +103,7 @@ static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct
         int r;
 
         TRY(check(j, v, ret, err));
-        r = job_local_disks_compare(j, &v->source_journal, json_ensure(*ret, "warnings", json_object_new_array), &why);
+        r = job_local_disks_compare(j, &v->source_journal, json_ensure(*ret, "warnings", json_array), &why);
         if (r < 0)
                 return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), job_get_core(j)->node,
                                  why.text);
@@ -123,8 +122,7 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         TRY(migration_enter(c, m, MIGRATION_WAITING, err));
         migration_watch(c, m->id);
         TRY(job_local_disks_allocate(j, m, err));
-        if (json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
-                return error_oom(err);
+        JSON_SET(*ret, J_VALUE("disks", json_checked(local_disks_describe(m))));
         /*
          * Define the guest before it arrives. If libvirt can't store the first definition of a running guest, it
          * forgets the guest, and may start it again.
@@ -145,7 +143,8 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
                                            .gid = (unsigned) json_get_uint(*ret, "gid", 0) },
                             &port, err));
         TRY(relay_get_certificate(c, &cert, err));
-        return json_add_uint(*ret, "port", port) < 0 || json_add_string(*ret, "cert", cert) < 0 ? error_oom(err) : 0;
+        JSON_SET(*ret, J_UINT("port", port), J_STRING("cert", cert));
+        return 0;
 }
 
 /* --- discarding an incoming guest after a failed migration */
@@ -216,7 +215,7 @@ static void set_checkpoints(Job *j, const Migration *m)
 
         if (!m->checkpoints)
                 return;
-        args = json_with(json_object_new_object(), "checkpoints", json_object_get(m->checkpoints));
+        args = JSON_OBJECT(J_VALUE("checkpoints", json_object_get(m->checkpoints)));
         if (job_domain_call(j, "domain-set-checkpoints", m->name, args, NULL, &why) < 0)
                 log_warning("%s; its next backup has to be a full one", why.text);
 }
@@ -286,8 +285,8 @@ static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
                 return take_ended(j, m, err);
         if (r < 0 || d.is_running)
                 return r;
-        r = before_resume(j, m, err);
-        return r < 0 || !m->was_running ? r : job_migration_resume(j, m, err);
+        r = TRY(before_resume(j, m, err));
+        return !m->was_running ? r : job_migration_resume(j, m, err);
 }
 
 /*
@@ -314,12 +313,11 @@ static int resume(Job *j, Migration *m, struct storaged_error *err)
 static int commit(Job *j, Migration *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int defined = m->is_online ? define(j, m, &why) : 0, r = job_migration_decide(j, m, MIGRATE_COMMIT, err);
+        int defined = m->is_online ? define(j, m, &why) : 0;
 
-        if (r >= 0 && defined < 0)
+        TRY(job_migration_decide(j, m, MIGRATE_COMMIT, err));
+        if (defined < 0)
                 return error_set(err, defined, "%s", why.text);
-        if (r < 0)
-                return r;
         return migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);
 }
 
@@ -341,18 +339,20 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
         Core *c = job_get_core(j);
         int r = migration_load(c, v->source_journal.id, &m, err);
 
-        if (r == -ENOENT)
-                return json_add_string(answer, "refused", MSG(TARGET_HAS_GIVEN_UP, "the target has given it up")) < 0
-                               ? error_oom(err)
-                               : 0;
+        if (r == -ENOENT) {
+                JSON_SET(answer, J_STRING("refused", MSG(TARGET_HAS_GIVEN_UP, "the target has given it up")));
+                return 0;
+        }
         if (r >= 0 && m.state == MIGRATION_WAITING) {
                 m.has_autostart = v->source_journal.has_autostart;
                 /*
                  * Only -ENOMEM counts as a failure, because a disk may have been removed from the definition meanwhile.
                  */
-                r = str_set(&m.xml, v->source_journal.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
-                            ? error_oom(err)
-                            : migration_enter(c, &m, MIGRATION_RESUMING, err);
+                str_assign(&m.xml, v->source_journal.xml);
+                if (local_disks_rewrite(&m, err) == -ENOMEM)
+                        r = error_oom(err);
+                else
+                        r = migration_enter(c, &m, MIGRATION_RESUMING, err);
         }
         if (r >= 0)
                 r = take_over(j, &m, err);
@@ -419,7 +419,7 @@ static int run_step(Job *j, Receiver *v, json_object **ret, struct storaged_erro
         TRY(job_migration_lock(j, v->source_journal.id, LOCK_USEC, &lock, err));
         if (v->op == OP_PREPARE)
                 return prepare(j, v, ret, err);
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         if (v->op == OP_RESUME)
                 return take_confirmation(j, v, *ret, err);
         r = migration_load(job_get_core(j), v->source_journal.id, &m, err);

@@ -22,7 +22,8 @@ char *relay_get_path(const Core *c, const Migration *m, const char *file)
 {
         char *path = NULL;
 
-        return str_printf(&path, "%s" RELAY_DIRECTORY "/%s%s", c->paths.root, m->id, file) < 0 ? NULL : path;
+        path = xasprintf("%s" RELAY_DIRECTORY "/%s%s", c->paths.root, m->id, file);
+        return path;
 }
 
 int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err)
@@ -47,16 +48,16 @@ static int make_directory(const Core *c, const Migration *m, const RelaySpec *sp
         return fs_write_atomic(running, "", 0, 0600);
 }
 
-static int add_libvirt_socket(const Core *c, json_object *args)
+static void add_libvirt_socket(const Core *c, json_object *args)
 {
         AUTO(freep) char *modular = NULL, *whole = NULL;
 
         modular = xasprintf("%s/run/libvirt/virtqemud-sock", c->paths.root);
         whole = xasprintf("%s/run/libvirt/libvirt-sock", c->paths.root);
-        return json_add_string(args, "libvirt", fs_exists(modular) > 0 ? modular : whole);
+        JSON_SET(args, J_STRING("libvirt", fs_exists(modular) > 0 ? modular : whole));
 }
 
-static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_object *args)
+static void make_args(Core *c, const Migration *m, const RelaySpec *spec, json_object *args)
 {
         AUTO(freep) char *directory = relay_get_path(c, m, "");
         const LinkCerts own = links_get_certs(c->links);
@@ -69,7 +70,8 @@ static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_ob
                  J_STRING("directory", directory), J_STRING("id", m->id), J_STRING("uuid", m->uuid),
                  J_STRING("address", spec->address), J_UINT("port", spec->port), J_STRING("cert", own.cert),
                  J_STRING("key", own.key), J_STRING("peer", spec->peer), J_BOOL01("installed", !c->paths.root[0]));
-        return migration_is_outgoing(m) ? 0 : add_libvirt_socket(c, args);
+        if (!migration_is_outgoing(m))
+                add_libvirt_socket(c, args);
 }
 
 /* Gives the socket for the disks to the user of the source's QEMU, which connects to it by itself. */
@@ -96,7 +98,7 @@ int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned 
 {
         Core *c = job_get_core(j);
         AUTO(freep) char *program = core_locate_file(c, "storaged-relay");
-        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        AUTO_JSON *args = json_empty_object(), *answer = NULL;
         const HelperCall call = { .label = "storaged-relay",
                                   .step = "starting the relay",
                                   .op = "relay",
@@ -107,16 +109,22 @@ int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned 
         /* The relay gets a process pool of its own, so that it does not count among the workers of storages. */
         AUTO(helper_deinit) Helper helper = { 0 };
 
-        if (r >= 0)
-                r = program ? make_args(c, m, spec, args) : -ENOMEM;
+        if (r >= 0) {
+                if (program) {
+                        make_args(c, m, spec, args);
+                        r = 0;
+                } else {
+                        r = -ENOMEM;
+                }
+        }
         if (r >= 0)
                 r = helper_init(&helper, c->event, program, &(WorkerLimits) { 1, 1 }, 0);
         if (r < 0)
                 return error_set(err, r, "can't start storaged-relay: %s", strerror(-r));
-        r = job_helper_call(j, &helper, &call, &answer, err);
-        if (r >= 0 && ret_port)
+        r = TRY(job_helper_call(j, &helper, &call, &answer, err));
+        if (ret_port)
                 *ret_port = (unsigned) json_get_uint(answer, "port", 0);
-        return r >= 0 && m->disks.n > 0 && migration_is_outgoing(m) ? admit_qemu(c, m, err) : r;
+        return m->disks.n > 0 && migration_is_outgoing(m) ? admit_qemu(c, m, err) : r;
 }
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *where)

@@ -65,10 +65,9 @@ static void note_failure(Sender *s, int code, const char *text)
 static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
-        AUTO_JSON *all = args ? json_object_get(args) : json_object_new_object();
+        AUTO_JSON *all = args ? json_object_get(args) : json_empty_object();
 
-        if (json_add_string(all, "name", s->m->name) < 0 || json_add_uint(all, "rate", s->rate) < 0)
-                return error_oom(err);
+        JSON_SET(all, J_STRING("name", s->m->name), J_UINT("rate", s->rate));
         return job_agent_held(j, &s->hold, AGENT_LIBVIRT, op, NULL, all, ret, err);
 }
 
@@ -91,7 +90,7 @@ static int begin_limit(Job *j, Sender *s, const MigrationRequest *request, struc
         return r;
 }
 
-static int add_uris(const Migration *m, const char *address, bool is_secure, json_object *args)
+static void add_uris(const Migration *m, const char *address, bool is_secure, json_object *args)
 {
         AUTO(freep) char *uri = NULL, *memory = NULL, *disks = NULL;
         char name[MIGRATION_SOCKET_SIZE];
@@ -104,8 +103,8 @@ static int add_uris(const Migration *m, const char *address, bool is_secure, jso
                 memory = xasprintf("unix://" RELAY_DIRECTORY "/%s/%s", m->id, name);
         else
                 memory = xasprintf(strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
-        JSON_SET(args, J_STRING("disks-uri", disks), J_STRING("uri", uri), J_STRING("memory", memory));
-        return json_add_string(args, "listen", is_secure ? NULL : address);
+        JSON_SET(args, J_STRING("disks-uri", disks), J_STRING("uri", uri), J_STRING("memory", memory),
+                 J_STRING("listen", is_secure ? NULL : address));
 }
 
 static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, struct storaged_error *err)
@@ -113,10 +112,9 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
         const RelaySpec spec = { .peer = json_get_string(far, "cert"),
                                  .address = json_get_string(far, "address") ?: "",
                                  .port = (unsigned) json_get_uint(far, "port", 0) };
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
-        if (add_uris(s->m, spec.address, is_secure, args) < 0)
-                return error_oom(err);
+        add_uris(s->m, spec.address, is_secure, args);
         TRY(job_relay_start(j, s->m, &spec, NULL, err));
         if (s->m->disks.n > 0 && json_copy_members(args, far, (const char *const[]) { "disks", "libvirt", NULL }) < 0)
                 return error_oom(err);
@@ -191,7 +189,7 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(cluster_lock_releasep) ClusterLock *disks = NULL;
         AUTO(strlist_deinit) StrList idle = STRLIST_INIT;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         Core *c = job_get_core(j);
         Migration *m = s->m;
         int r;
@@ -254,9 +252,9 @@ static int poll_libvirt(Job *j, Sender *s, struct storaged_error *err)
          * poll.
          */
         bool is_calling;
-        int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
+        int r = TRY(ask_libvirt(j, s, "migrate-look", NULL, &news, err));
 
-        if (r < 0 || s->m->state != MIGRATION_SENDING)
+        if (s->m->state != MIGRATION_SENDING)
                 return r;
         if (json_get_string(news, "error"))
                 note_failure(s, -EIO, json_get_string(news, "error"));
@@ -411,10 +409,9 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
         job_reach(j, "commit");
         r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* this waits for the end of libvirt's job */
         stop_relay(j, s);
-        if (r >= 0)
-                r = migration_forget(c, m, err);
         if (r < 0)
                 return r;
+        TRY(migration_forget(c, m, err));
         s->outcome = MIGRATION_MOVED;
         report_end(j, m);
         local_op_locks_deinit(&s->op_locks);
@@ -438,11 +435,9 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
         if (r < 0 && r != -ESRCH)
                 return r;
         report_end(j, m); /* tell the target first, because its QEMU may have locked the images */
-        r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
-        if (r >= 0)
-                r = job_migration_decide(j, m, MIGRATE_ABORT, err);
-        if (r < 0)
-                return r;
+        if (d.is_active && !d.is_running)
+                TRY(job_migration_resume(j, m, err));
+        TRY(job_migration_decide(j, m, MIGRATE_ABORT, err));
         return migration_enter(job_get_core(j), m, MIGRATION_RESTORING, err);
 }
 

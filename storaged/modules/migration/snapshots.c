@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest-domain/portable.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /*
@@ -18,14 +19,14 @@
 /* *ret becomes {"snapshots", "current"?}, and stays NULL if the guest has no snapshot. */
 static int read_snapshots(Job *j, const char *name, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *domain = NULL, *snapshots = json_object_new_object();
+        AUTO_JSON *domain = NULL, *snapshots = json_empty_object();
 
         TRY(job_domain_call(j, "domain-read-all", name, NULL, &domain, err));
         if (!json_get(domain, "snapshots"))
                 return 0;
-        if (json_copy_members(snapshots, domain, (const char *const[]) { "snapshots", "current", NULL }) < 0 ||
-            json_add_string(snapshots, "snapshots", json_get_string(domain, "packed")) < 0)
+        if (json_copy_members(snapshots, domain, (const char *const[]) { "snapshots", "current", NULL }) < 0)
                 return error_oom(err);
+        JSON_SET(snapshots, J_STRING("snapshots", json_get_string(domain, "packed")));
         *ret = TAKE(snapshots);
         return 0;
 }

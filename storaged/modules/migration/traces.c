@@ -23,11 +23,10 @@
 
 static char *read_xml(const Core *c, const char *top, const Migration *m)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, m->name);
         char *text = NULL;
 
-        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, m->name) >= 0)
-                (void) fs_read_file(path, XML_MAX, &text, NULL);
+        (void) fs_read_file(path, XML_MAX, &text, NULL);
         return text;
 }
 

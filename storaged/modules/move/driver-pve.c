@@ -108,7 +108,7 @@ static int call_qm(Job *j, const MoveDisk *d, const char *op, json_object *argv,
         AUTO(freep) char *log = xasprintf("%s.log", prefix), *variable = xasprintf(HANDSHAKE_VARIABLE "=%s", prefix);
         AUTO_JSON *args = JSON_OBJECT(J_STRING("log", log), J_STRING("variable", variable));
 
-        alloc_check(json_add(args, "argv", json_object_get(argv)) >= 0);
+        JSON_SET(args, J_VALUE("argv", json_object_get(argv)));
         return job_agent(j, AGENT_QEMU, op, &d->source.use.guest, args, ret, err);
 }
 

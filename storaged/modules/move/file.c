@@ -416,8 +416,7 @@ static int find_guests(Job *j, File *f, struct storaged_error *err)
         TRY(job_guest_locate(j, f->path, &place, err));
         is_network = json_get_bool(f->found, "network", false);
         json_object_put(TAKE(f->found));
-        if (host_disk_identify(job_get_core(j)->paths.root, f->path, &f->device_id) < 0)
-                return error_oom(err);
+        host_disk_identify(job_get_core(j)->paths.root, f->path, &f->device_id);
         if (!place.volid && !is_network && !f->device_id)
                 query.node = job_get_core(j)->node;
 
@@ -573,8 +572,7 @@ static int read_layers(const File *f, json_object *layers, const char *qemu_name
                                          f->name);
         }
         JSON_EACH (snapshot, json_get(top, "snapshots"))
-                if (strlist_adds(&s->snapshots, json_get_string(snapshot, "name") ?: "") < 0)
-                        return error_oom(err);
+                strlist_append(&s->snapshots, json_get_string(snapshot, "name") ?: "");
         JSON_SET(f->found, J_IF(!json_get_bool(f->found, "device", false), J_UINT("used", f->size ?: used)),
                  J_IF(has_bitmaps, J_BOOL01("bitmaps", true)),
                  J_IF(json_get_bool(top, "encrypted", false), J_BOOL01("image-encrypted", true)),

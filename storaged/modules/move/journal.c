@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/move/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
@@ -259,16 +260,16 @@ int move_from_json(json_object *o, Move **ret)
 json_object *move_to_json(const Move *m)
 {
         AUTO_JSON *o = json_struct_new(move_fields, m);
-        json_object *disks = json_ensure(o, "disks", json_object_new_array);
+        json_object *disks = json_ensure(o, "disks", json_array);
 
         MOVE_EACH_DISK (d, m) {
                 json_object *row = json_push_object(disks);
 
                 /* The source had no move state when it was read, because planning refuses a volume that has one. */
                 assert(d->source.move_state.state == MOVE_PHASE_NONE);
-                if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0 ||
-                    json_add(json_get(row, "source"), "mark", NULL) < 0)
+                if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0)
                         return NULL;
+                json_set_or_null(json_get(row, "source"), "mark", NULL);
         }
         return TAKE(o);
 }

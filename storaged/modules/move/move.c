@@ -18,7 +18,6 @@
 #include "base/fault.h"
 #include "core/storage/storage.h"
 #include "modules/guest-domain/switch.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -218,7 +217,8 @@ static int try_format(Job *j, const MoveDisk *d, struct storaged_error *err)
         if (!is_libvirt_drive || !d->plan.format || str_eq(use->disk.format, d->plan.format))
                 return 0;
         return job_guest_agent(j, &use->guest, NULL, "try-format",
-                               TEXTS("disk", use->disk.slot, "format", d->plan.format), NULL, err);
+                               JSON_OBJECT(J_STRING("disk", use->disk.slot), J_STRING("format", d->plan.format)), NULL,
+                               err);
 }
 
 static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)

@@ -7,7 +7,6 @@
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 #include "modules/move/record-kinds.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 

@@ -138,7 +138,7 @@ static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err
 
                 if (!inventory_find_user(&running, volid, NULL) && release(j, &s, volid, &why) < 0)
                         log_info("volume '%s' keeps its lease: %s", volid, why.text);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
         return r;
 }

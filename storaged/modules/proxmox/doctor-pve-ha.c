@@ -71,14 +71,13 @@ static int load(Job *j, PveHa *h, struct storaged_error *err)
         AUTO(freep) char *replication = NULL;
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                r = strlist_adds(&h->nodes, members[i].name) < 0 ? error_oom(err) : 0;
-        for (enum ha_file i = 0; r >= 0 && i < HA_FILE_MAX; i++)
-                r = read_ha_file(j, i, &h->config, err);
-        if (r < 0 || h->config.files[HA_FILE_RESOURCES].n == 0)
-                return r;
+        for (size_t i = 0; i < n; i++)
+                strlist_append(&h->nodes, members[i].name);
+        for (enum ha_file i = 0; i < HA_FILE_MAX; i++)
+                TRY(read_ha_file(j, i, &h->config, err));
+        if (h->config.files[HA_FILE_RESOURCES].n == 0)
+                return 0;
         TRY(job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &replication, &n, err));
         if (list_replications(replication, n, &h->replications) < 0)
                 return error_oom(err);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/proxmox/doctor-pve.h"
@@ -155,9 +156,10 @@ static void check_units(Doctor *d, bool has_locks)
         AUTO(freep) char *booted = NULL, *systemctl = NULL;
         bool is_right = true;
 
-        if (str_printf(&booted, "%s/run/systemd/system", d->core->paths.root) < 0 || access(booted, F_OK) < 0 ||
-            str_printf(&systemctl, "%s/bin/systemctl", d->core->paths.root) < 0)
+        booted = xasprintf("%s/run/systemd/system", d->core->paths.root);
+        if (access(booted, F_OK) < 0)
                 return;
+        systemctl = xasprintf("%s/bin/systemctl", d->core->paths.root);
         for (size_t i = 0; i < sizeof(unit_rules) / sizeof(unit_rules[0]); i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const UnitRule *rule = &unit_rules[i];

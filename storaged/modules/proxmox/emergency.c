@@ -45,11 +45,9 @@ static bool is_start_under_way(const Core *c)
         if (list_folder(c, "emergency", &guests) < 0)
                 return true;
         for (size_t i = 0; i < guests.n; i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf(FOLDER "/emergency/%s", c->paths.root, guests.items[i]);
                 AUTO(closep) int fd = -EBADF;
 
-                if (str_printf(&path, FOLDER "/emergency/%s", c->paths.root, guests.items[i]) < 0)
-                        return true;
                 fd = open(path, O_RDONLY | O_CLOEXEC);
                 if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0)
                         return true;

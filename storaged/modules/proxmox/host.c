@@ -50,10 +50,10 @@ static char *make_stamp(const Core *c)
 
         strbuf_addf(&b, "%" PRIu64, (uint64_t) (now_usec() / KEEP_USEC));
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, names[i]);
                 FsSeen seen = { 0 };
 
-                if (str_printf(&path, "%s%s", c->paths.root, names[i]) < 0 || fs_look(path, &seen) == -ENOMEM)
+                if (fs_look(path, &seen) == -ENOMEM)
                         return NULL;
                 strbuf_addf(&b, " %" PRIu64 ":%" PRIu64 ":%" PRIu64, seen.inode, seen.bytes, seen.mtime_ns);
         }
@@ -83,20 +83,18 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         bool is_host = pve_is_host(c), is_installed = is_host && pve_has_package(c);
-        AUTO_JSON *state = json_object_new_object();
+        AUTO_JSON *state = json_empty_object();
         AUTO(freep) char *stamp = make_stamp(c);
-        int r;
 
-        if (!stamp || json_add_bool01(state, "pve", is_host) < 0 ||
-            json_add_bool01(state, "installed", is_installed) < 0)
+        if (!stamp)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(state, J_BOOL01("pve", is_host), J_BOOL01("installed", is_installed));
         if (is_installed && json_get(proxmox_module_state(c)->pve_state, stamp)) {
                 *ret = json_object_get(json_get(proxmox_module_state(c)->pve_state, stamp));
                 return 0;
         }
-        r = is_installed ? run_check(j, state, err) : 0;
-        if (r < 0)
-                return r;
+        if (is_installed)
+                TRY(run_check(j, state, err));
         json_object_put(TAKE(proxmox_module_state(c)->pve_state));
         if (is_installed && pve_judge(state, c->node, NULL, &why) >= 0) {
                 proxmox_module_state(c)->pve_state = JSON_OBJECT(J_VALUE(stamp, json_object_get(state)));

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/sorted.h"
@@ -66,8 +67,8 @@ static int call(Job *j, const Reconciliation *s, VolumeCall c, const char *flag,
 {
         AUTO_JSON *args = json_empty_object();
 
-        if (flag && json_add_bool01(args, flag, true) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        if (flag)
+                JSON_SET(args, J_BOOL01(flag, true));
         c.storage = s->storage;
         c.args = args;
         return job_volume(j, &c, ret, err);
@@ -102,7 +103,7 @@ const char *manage_get_remedy(int code)
 static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error *err)
 {
         struct storaged_error refusal = STORAGED_ERROR_INIT;
-        AUTO_JSON *listed = json_object_new_object();
+        AUTO_JSON *listed = json_empty_object();
         AUTO_JSON *rows = NULL;
 
         /*
@@ -113,7 +114,7 @@ static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error 
             (refusal.code == -EINVAL || refusal.code == -EAGAIN))
                 note(s, "failed", "%s", refusal.text);
         for (size_t i = 0; i < json_count_rows(rows); i++)
-                (void) json_add_bool01(listed, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+                JSON_SET(listed, J_BOOL01(json_get_string(json_get_row(rows, i), "volid") ?: "", true));
         INVENTORY_EACH (g, &s->guests)
                 GUEST_EACH_DISK_REF (n, g) {
                         VolumeCall stat = { .op = VOLUME_STAT, .volname = name_of(s, n->volid) };
@@ -249,9 +250,9 @@ static int note_lease(void *reconciliation, const char *node, const char *volid)
 {
         Reconciliation *s = reconciliation;
 
-        return str_eq(node, s->node) && name_of(s, volid) && !strlist_has(&s->leased, volid)
-                       ? strlist_adds(&s->leased, volid)
-                       : 0;
+        if (str_eq(node, s->node) && name_of(s, volid) && !strlist_has(&s->leased, volid))
+                strlist_append(&s->leased, volid);
+        return 0;
 }
 
 /*

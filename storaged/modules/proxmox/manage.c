@@ -117,8 +117,9 @@ static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret
 
         if (!s)
                 return err->code;
-        if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0 || str_printf(&path, "/storage/%s/managed", storage) < 0)
+        if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        path = xasprintf("/storage/%s/managed", storage);
         call.nodes = (const char *const *) nodes.items;
         call.path = path;
         return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;

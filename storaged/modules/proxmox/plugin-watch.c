@@ -18,6 +18,7 @@
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/module-state.h"
 #include "modules/proxmox/settings-rules.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PERIOD_USEC (60 * USEC_PER_SEC)
@@ -62,28 +63,22 @@ static int job_add_findings(Job *j, json_object *findings, struct storaged_error
         if (r == -ECANCELED)
                 return error_set(err, r, "%s", why.text);
         if (r < 0 || pve_judge(state, job_get_core(j)->node, NULL, &why) < 0)
-                r = json_add_string(findings, "failure", why.text);
+                JSON_SET(findings, J_STRING("failure", why.text));
         else
-                r = json_add_text(findings, "limit",
-                                  json_object_get_string(json_get_row(json_get(state, "limits"), 0)));
-        return r < 0 ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
+                JSON_SET(findings, J_TEXT("limit", json_object_get_string(json_get_row(json_get(state, "limits"), 0))));
+        return 0;
 }
 
 static int check_plugin(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO_JSON *findings = json_object_new_object();
+        AUTO_JSON *findings = json_empty_object();
         AUTO(freep) char *dependent = NULL;
         Core *c = job_get_core(j);
-        int r;
 
         (void) data;
-        if (!findings)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        r = job_pve_find_dependent(j, &dependent, err);
-        if (r >= 0 && dependent)
-                r = job_add_findings(j, findings, err);
-        if (r < 0)
-                return r;
+        TRY(job_pve_find_dependent(j, &dependent, err));
+        if (dependent)
+                TRY(job_add_findings(j, findings, err));
         json_object_put(proxmox_module_state(c)->pve_findings);
         proxmox_module_state(c)->pve_findings = TAKE(findings);
         return 0;

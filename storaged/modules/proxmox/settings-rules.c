@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "base/shell.h"
-#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
 #include "wire/json-literal.h"
@@ -37,23 +36,21 @@ static bool is_copy_of(json_object *copy, const StorageConfig *s)
                str_eq(json_get_string(copy, "source"), storage_get_source(s));
 }
 
-static int add_present_settings(const StorageConfig *s, json_object *settings)
+static void add_present_settings(const StorageConfig *s, json_object *settings)
 {
         for (const ConfigPair *p = s->pairs; p < s->pairs + s->n_pairs; p++) {
                 bool is_at_risk = storage_is_added_type(s) || pve_is_added_property(s, p->key);
 
                 if (is_at_risk && !p->is_default && !p->is_unknown)
-                        TRY(json_add_string(settings, p->key, p->value));
+                        JSON_SET(settings, J_STRING(p->key, p->value));
         }
-        return 0;
 }
 
-static int add_vanished_settings(const StorageConfig *s, json_object *old, json_object *settings)
+static void add_vanished_settings(const StorageConfig *s, json_object *old, json_object *settings)
 {
         json_object_object_foreach (json_get(old, "settings"), key, value)
-                if (!is_in_file(s, key) && json_add(settings, key, json_object_get(value)) < 0)
-                        return -ENOMEM;
-        return 0;
+                if (!is_in_file(s, key))
+                        json_set_or_null(settings, key, json_object_get(value));
 }
 
 int settings_copy_update(const StorageConfig *s, json_object *old, json_object **ret)
@@ -71,17 +68,18 @@ int settings_copy_update(const StorageConfig *s, json_object *old, json_object *
                 return 0;
         }
         is_whole = storage_is_added_type(s);
-        copy = json_object_new_object();
-        settings = copy ? json_ensure(copy, "settings", json_object_new_object) : NULL;
-        if (!settings || add_present_settings(s, settings) < 0)
+        copy = json_empty_object();
+        settings = copy ? json_ensure(copy, "settings", json_empty_object) : NULL;
+        if (!settings)
                 return -ENOMEM;
+        add_present_settings(s, settings);
 
         /*
          * Keep vanished settings in the saved copy only if Proxmox VE knows the storage's type. For an unknown type,
          * Proxmox VE deletes the whole section and never single lines, so a missing line was removed on purpose.
          */
         if (old && !is_whole && is_copy_of(old, s))
-                TRY(add_vanished_settings(s, old, settings));
+                add_vanished_settings(s, old, settings);
         JSON_SET(copy, J_STRING("type", s->type_name), J_STRING("source", storage_get_source(s)),
                  J_BOOL01("is-whole", is_whole));
         *ret = is_whole || json_object_object_length(settings) > 0 ? TAKE(copy) : NULL;

@@ -47,8 +47,9 @@ static int compare_storage(const char *id, const StorageConfig *s, json_object *
         if (settings_copy_update(s, old, &copy) < 0)
                 return -ENOMEM;
         if (copy && settings_copy_format_restore(id, s, copy, &command)) {
-                if (strbuf_error(&command) < 0 || json_add_string(comparison->lost, id, command.data) < 0)
+                if (strbuf_error(&command) < 0)
                         return -ENOMEM;
+                JSON_SET(comparison->lost, J_STRING(id, command.data));
         }
         if (json_object_equal(copy, old))
                 return 0;
@@ -57,7 +58,7 @@ static int compare_storage(const char *id, const StorageConfig *s, json_object *
 
 static int compare_config(const Config *config, const RecordList *copies, Comparison *comparison)
 {
-        AUTO_JSON *seen = json_object_new_object();
+        AUTO_JSON *seen = json_empty_object();
 
         for (size_t i = 0; i < copies->n; i++) {
                 const RecordEntry *copy = &copies->items[i];
@@ -90,7 +91,7 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
         if (config->foreign)
                 return error_set(err, -EBADMSG, "%s", config->foreign);
         comparison_deinit(comparison);
-        *comparison = (Comparison) { .outdated = json_object_new_object(), .lost = json_object_new_object() };
+        *comparison = (Comparison) { .outdated = json_empty_object(), .lost = json_empty_object() };
         if (!comparison->outdated || !comparison->lost || compare_config(config, &copies, comparison) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         return 0;
@@ -116,14 +117,11 @@ static int update_copies(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(comparison_deinit) Comparison comparison = { 0 };
         Core *c = job_get_core(j);
-        int r;
 
         (void) data;
-        r = job_compare(j, &comparison, err);
-        if (r >= 0 && json_object_object_length(comparison.outdated) > 0)
-                r = job_write_copies(j, &comparison, err);
-        if (r < 0)
-                return r;
+        TRY(job_compare(j, &comparison, err));
+        if (json_object_object_length(comparison.outdated) > 0)
+                TRY(job_write_copies(j, &comparison, err));
         json_object_put(proxmox_module_state(c)->pve_lost_settings);
         proxmox_module_state(c)->pve_lost_settings = TAKE(comparison.lost);
         return 0;

@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
@@ -23,7 +24,7 @@ int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct st
 
         if (storage_is_thin(s) || !sharing_can_be_asked(s))
                 return storage_is_thin(s);
-        r = job_act_on_nodes_of(j, s, node, "sharing", &answers, err);
+        r = TRY(job_act_on_nodes_of(j, s, node, "sharing", &answers, err));
         for (size_t i = 0; r == 0 && i < answers.n; i++)
                 r = json_get_bool(answers.items[i].data, "thin", false);
         return r;
@@ -77,15 +78,15 @@ const char *thin_describe_vote_risk(const Core *c, const StorageConfig *s)
                                                    "majority, so thin disks stop growing and their guests pause");
 }
 
-static int warn_of_votes(const Core *c, Defining *d)
+static void warn_of_votes(const Core *c, Defining *d)
 {
         const char *risk = thin_describe_vote_risk(c, d->storage);
         AUTO(freep) char *text = NULL;
 
         if (!risk)
-                return 0;
+                return;
         text = xasprintf("storage '%s': %s: %s", d->id, risk, THIN_VOTE_REMEDY);
-        return strlist_adds(&d->warnings, text);
+        strlist_append(&d->warnings, text);
 }
 
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
@@ -95,8 +96,7 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
 
         if (!storage_is_thin(d->storage) || !(pairs_get(d->given, "thin") || pairs_get(d->given, "nodes")))
                 return 0;
-        if (warn_of_votes(job_get_core(j), d) < 0)
-                return error_oom(err);
+        warn_of_votes(job_get_core(j), d);
         r = !d->is_new && pve_is_host(job_get_core(j)) ? job_managed_get(j, d->id, err) : 1;
         if (r <= 0) {
                 if (r != 0)

@@ -357,7 +357,7 @@ static json_object *redact_object(const Secrets *secrets, json_object *object)
                 /* These members repeat the values of a message without its words, by which the rules find them. */
                 if (str_eq(key, "msg") || str_ends_with(key, "_msg"))
                         continue;
-                alloc_check(json_add(clean, key, redact_member(secrets, key, value)) >= 0);
+                json_set_or_null(clean, key, redact_member(secrets, key, value));
         }
         return clean;
 }

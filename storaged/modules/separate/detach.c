@@ -25,9 +25,9 @@ static const StorageConfig *find_storage(const Job *j, const SeparateStorage *ro
 
 static int each_storage(Job *j, Separation *s, storage_fn fn, struct storaged_error *err)
 {
-        int r = job_read_config(j, err);
+        int r = TRY(job_read_config(j, err));
 
-        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+        for (size_t i = 0; i < s->storages.n; i++)
                 if (side_is_provable(find_storage(j, &s->storages.items[i])))
                         r = fn(j, s, &s->storages.items[i], err);
         return r;
@@ -37,7 +37,7 @@ static int each_storage(Job *j, Separation *s, storage_fn fn, struct storaged_er
 int deactivate_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         const StorageCall call = { .op = "deactivate", .fd = -1, .timeout_usec = TIMEOUT_USEC };
-        int r = job_read_config(j, err);
+        int r = TRY(job_read_config(j, err));
 
         (void) ret;
         for (unsigned n = 1; r >= 0; n++) {
@@ -47,7 +47,7 @@ int deactivate_work(Job *j, void *args, json_object **ret, struct storaged_error
                 if (r >= 0 || r == -EOPNOTSUPP)
                         return 0;
                 if (r != -ETIMEDOUT && n < DEACTIVATE_TRIES)
-                        r = job_sleep(j, 500 * USEC_PER_MSEC, err);
+                        r = TRY(job_sleep(j, 500 * USEC_PER_MSEC, err));
         }
         return r;
 }
@@ -57,9 +57,9 @@ static int release(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         const char *text =
                 storage_has_trait(find_storage(j, row), STORAGED_TRAIT_MOUNTED) ? "unmounted" : "deactivated";
         AUTO_JSON *args = json_struct_new(separate_storage_fields, row);
-        int r = args ? ask_work(j, s->node, WORK_DEACTIVATE, args, NULL, err) : error_oom(err);
+        int r = TRY(args ? ask_work(j, s->node, WORK_DEACTIVATE, args, NULL, err) : error_oom(err));
 
-        if (r >= 0 && row->vg) {
+        if (row->vg) {
                 text = row->wwids.n > 0 ? MSG(LOCKS_STOPPED_LUNS_REMOVED, "locks stopped, LUNs removed")
                                         : "locks stopped";
                 r = luns_switch_locks(j, s->node, row, false, err);
@@ -70,7 +70,7 @@ static int release(Job *j, Separation *s, SeparateStorage *row, struct storaged_
                 if (r > 0 && job_cutoff_withdraw(j, s->node, row->id, err) < 0)
                         separation_log(j, s, "  %s: %s", row->id, err->text);
                 if (r >= 0)
-                        r = luns_release(j, s->node, row, err);
+                        r = TRY(luns_release(j, s->node, row, err));
         }
         if (r < 0)
                 return r;
@@ -166,9 +166,10 @@ static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage
 {
         size_t id_length = storage_get_traits(find_storage(j, shared))->cluster_id_length;
         AUTO(separate_storages_deinit) SeparateStorages own = { 0 };
-        int r = id_length > 0 ? side_collect(j, is_own_in_cluster, s->node, &own, err) : 0;
 
-        for (size_t i = 0; r >= 0 && i < own.n; i++) {
+        if (id_length > 0)
+                TRY(side_collect(j, is_own_in_cluster, s->node, &own, err));
+        for (size_t i = 0; i < own.n; i++) {
                 AUTO(separate_probe_deinit) SeparateProbe a = { 0 }, b = { 0 };
 
                 (void) probe_storage(j, s->node, own.items[i].id, "look", NULL, &a, err);
@@ -177,7 +178,7 @@ static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage
                 if (!are_known || strncmp(a.id, b.id, id_length) == 0)
                         return 1;
         }
-        return r;
+        return 0;
 }
 
 /*
@@ -187,10 +188,8 @@ static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage
 static int cut_off(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
 {
         CutoffProof proof = { 0 };
-        int r = keeps_same_cluster(j, s, row, err);
+        int r = TRY(keeps_same_cluster(j, s, row, err));
 
-        if (r < 0)
-                return r;
         r = job_cutoff_storage(j, s->node, row->id, r > 0 ? CUTOFF_KEEP_CEPH : 0, &proof, err);
         if (r == -ECANCELED)
                 return r;

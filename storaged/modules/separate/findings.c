@@ -101,8 +101,8 @@ void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ..
 
 void finding_set_remedy(SeparatePlan *plan, const char *remedy)
 {
-        if (!plan->is_incomplete && str_set(&plan->blockers.items[plan->blockers.n - 1].remedy, remedy) < 0)
-                plan->is_incomplete = true;
+        if (!plan->is_incomplete)
+                str_assign(&plan->blockers.items[plan->blockers.n - 1].remedy, remedy);
 }
 
 void finding_put_first(SeparatePlan *plan)

@@ -23,8 +23,8 @@ void separation_log(const Job *j, Separation *s, const char *fmt, ...)
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
         job_log(j, "%s", text);
-        if (str_set(&line.text, text) < 0 || VEC_PUSH(&s->log, line) < 0)
-                free(line.text);
+        str_assign(&line.text, text);
+        VEC_APPEND(&s->log, line);
         if (s->log.n > LOG_MAX)
                 separation_shorten_log(s);
 }
@@ -134,12 +134,12 @@ int separation_save(Job *j, Separation *s, struct storaged_error *err)
         if (s->is_alone)
                 return journal_store_copy(j, s, err);
         journal = separation_to_json(s);
-        r = job_record_write(j, &separation_record_kind, s->node, journal, job_get_lock(j), err);
+        r = TRY(job_record_write(j, &separation_record_kind, s->node, journal, job_get_lock(j), err));
         /*
          * Send the leaving node a copy of the journal, unless it was already told to leave. From then on, the node and
          * the cluster each keep their own journal.
          */
-        return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
+        return separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
 }
 
 /* --- answering other modules about separations */

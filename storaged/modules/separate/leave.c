@@ -147,11 +147,10 @@ int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *
                 return error_set(err, -EINVAL,
                                  MSG(JOURNAL_NOT_TELL_NODE_LEAVE, "this journal does not tell node '%s' to leave"),
                                  c->node);
-        r = journal_load_copy(c, &own, err);
-        if (r >= 0 && !separation_is_committed(&own))
-                r = journal_store_copy(j, &given, err);
-        if (r >= 0)
-                background_task_schedule(c, &separate_background_task, 0);
+        TRY(journal_load_copy(c, &own, err));
+        if (!separation_is_committed(&own))
+                r = TRY(journal_store_copy(j, &given, err));
+        background_task_schedule(c, &separate_background_task, 0);
         return r;
 }
 

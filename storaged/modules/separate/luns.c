@@ -88,13 +88,13 @@ int luns_release(Job *j, const char *node, const SeparateStorage *row, struct st
 static int count(Job *j, const char *node, const SeparateStorage *row, bool is_usable, struct storaged_error *err)
 {
         AUTO_JSON *inventory = NULL;
-        int n = ask_action(
+        int n = TRY(ask_action(
                 j,
                 &(JobAction) { LUN_PLUGIN, "inventory", node, .is_question = true, .args = { { "changed", "all" } } },
-                &inventory, err);
+                &inventory, err));
 
         /* Require a valid list, because a count of 0 is taken as the proof that the LUNs are unmapped. */
-        if (n >= 0 && !json_object_is_type(json_get(inventory, "luns"), json_type_array))
+        if (!json_object_is_type(json_get(inventory, "luns"), json_type_array))
                 return error_set(err, -EPROTO,
                                  MSG(NODE_SENT_INVALID_LIST_ITS_LUNS, "node '%s' sent an invalid list of its LUNs"),
                                  node);
@@ -154,9 +154,8 @@ int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool
                                  row->vg, json_get_string(active, "lv") ?: "", node);
         a.action = is_on ? "lock-start" : "lock-stop";
         a.is_question = false;
-        r = str_eq(json_get_string(group, "locking"), "none") ? 0 : ask_action(j, &a, NULL, err);
-        if (r < 0)
-                return r;
+        if (!str_eq(json_get_string(group, "locking"), "none"))
+                TRY(ask_action(j, &a, NULL, err));
         return 1;
 }
 

@@ -13,7 +13,6 @@
 #include "modules/members/services.h"
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
@@ -60,10 +59,11 @@ static int add_file(const Core *c, const struct ManagerFile *f, SeparatePlan *pl
         AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
         AUTO(freep) char *path = NULL, *bytes = NULL;
         size_t len = 0;
-        int r = str_printf(&path, "%s/%s", c->paths.cluster, f->name);
+        int r;
 
-        if (r >= 0)
-                r = fs_read_file(path, FILE_MAX, &bytes, &len);
+        path = xasprintf("%s/%s", c->paths.cluster, f->name);
+
+        r = fs_read_file(path, FILE_MAX, &bytes, &len);
         if (r >= 0)
                 r = textfile_read(bytes, len, TEXTFILE_TRIM, &text);
         if (r >= 0)
@@ -75,9 +75,9 @@ static int add_file(const Core *c, const struct ManagerFile *f, SeparatePlan *pl
                 if (!(f->is_by_guest && names_guest(s, plan)) && !names_node(s, plan->node))
                         continue;
                 finding_add(plan, f->code, MSG(HAS_ENTRY, "%s has the entry '%s: %s'"), f->name, s->type, s->id);
-                r = str_printf(&entry, "%s: %s", s->type, s->id);
-                if (r >= 0)
-                        r = strlist_adds(f->code == FINDING_HA ? &plan->ha : &plan->replication, entry);
+                entry = xasprintf("%s: %s", s->type, s->id);
+                strlist_append(f->code == FINDING_HA ? &plan->ha : &plan->replication, entry);
+                r = 0;
         }
         return r == -ENOENT ? 0 : r;
 }
@@ -129,16 +129,16 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore store = { 0 };
-        int node, r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+        int node, r = TRY(ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0);
 
-        if (r < 0 || store.policy.n_resources == 0)
+        if (store.policy.n_resources == 0)
                 return r;
         node = ha_policy_find_node(&store.policy, plan->node);
         if (store.mode == HA_ARMED && node != HA_NONE && ha_node_is_guarded(&store.nodes[node]))
                 finding_add(plan, fencing, MSG(HA_FENCE_NODE_WHEN_LEAVES, "HA would fence node '%s' when it leaves"),
                             plan->node);
-        r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
-        for (size_t i = 0; r >= 0 && i < owned.n; i++) {
+        ha_store_list_owned(&store, plan->node, &owned);
+        for (size_t i = 0; i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, MSG(NODE_HAS_HA_RESOURCE, "the node has the HA resource %s"),
                             owned.items[i]);
                 finding_set_remedy(plan, MSG(MOVE_NODE_STAYS_TAKE_OUT_OF_HA,
@@ -148,9 +148,9 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
                  * blockers.
                  */
                 finding_put_first(plan);
-                r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
+                strlist_append(&plan->ha, owned.items[i]);
         }
-        return r;
+        return 0;
 }
 
 /* --- checking the cluster's members, votes and storages */
@@ -158,7 +158,7 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
 int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         (void) args;
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
 }
 
@@ -181,7 +181,7 @@ static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
                          ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
                         finding_add(plan, FINDING_NODE_NOT_READY, MSG(ON_QUOTED_NODE, "node '%s': %s"), nodes.items[i],
                                     err->text);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
         return r;
 }
@@ -240,7 +240,7 @@ static const char *explain_unprovable(const StorageConfig *s)
 static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = side_collect(j, side_is_cluster, node, &plan->storages, err);
+        int r = TRY(side_collect(j, side_is_cluster, node, &plan->storages, err));
 
         for (size_t i = 0; r >= 0 && i < plan->storages.n; i++) {
                 SeparateStorage *row = &plan->storages.items[i];
@@ -347,7 +347,8 @@ static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan 
 int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = target ? identity_section(target) : NULL;
-        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
+        AUTO_JSON *args =
+                section ? JSON_OBJECT(J_STRING("storage", target->id), J_STRING("definition", section)) : NULL;
         const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
         const Core *c = job_get_core(j);
 
@@ -355,8 +356,9 @@ int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePla
                 return error_set_param(err, -ENOENT, "member",
                                        PUBLIC_MSG(NODE_NOT_MEMBER, "node '%s' is not a member of the cluster", node),
                                        node);
-        if ((target && !args) || str_set(&ret->node, node) < 0)
+        if (target && !args)
                 return error_oom(err);
+        str_assign(&ret->node, node);
         TRY(check_members(j, ret, err));
         if (findings_check(ret, NULL) < 0)
                 return 0;
@@ -380,19 +382,16 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
                 return error_set_param(err, -EINVAL, "storage",
                                        MSG(NAME_NODE_OWN_STORAGE, "name the node's own storage with --storage"));
         r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
-        r = plan_scan(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
-        if (r >= 0 &&
-            (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
-                r = error_oom(err);
-        if (r >= 0 && ret->has_votes && job_isolate_check(j, request->node, err) < 0) {
+        TRY(plan_scan(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err));
+        str_assign(&ret->storage, request->target.storage);
+        str_assign(&ret->type, request->target.type);
+        if (ret->has_votes && job_isolate_check(j, request->node, err) < 0) {
                 finding_add(ret, FINDING_NODE_NOT_READY, "%s", err->text);
                 finding_set_remedy(ret,
                                    MSG(CORRECT_FIRST_ISOLATE_REFUSE, "correct that first: isolate would refuse it"));
         }
-        if (r >= 0 && ret->has_votes)
-                r = target_plan(j, request, ret, err);
-        if (r < 0)
-                return r;
+        if (ret->has_votes)
+                TRY(target_plan(j, request, ret, err));
         ret->has_estimate = true;
         ret->rate = request->bwlimit > 0 ? request->bwlimit << 10 : ASSUMED_RATE;
         ret->seconds = (ret->bytes + ret->rate - 1) / ret->rate;
@@ -408,5 +407,6 @@ int job_separate_plan(Job *j, json_object *args, json_object **ret, struct stora
         TRY(json_struct_read(separate_request_fields, args, &request, err));
         TRY(plan_separation(j, &request, &plan, err));
         *ret = json_struct_new(separate_plan_fields, &plan);
-        return json_add_new(*ret, "steps", separation_steps_to_json(NULL)) < 0 ? error_oom(err) : 0;
+        JSON_SET(*ret, J_VALUE("steps", json_checked(separation_steps_to_json(NULL))));
+        return 0;
 }

@@ -90,7 +90,7 @@ static bool is_left(const Core *c, const StorageConfig *s)
 static int collect_shared_places(const Core *c, Places *ret)
 {
         AUTO(places_deinit) Places all = { .with_watchers = true };
-        int r = places_collect(c, NULL, &all);
+        int r = TRY(places_collect(c, NULL, &all));
 
         VEC_EACH (p, &all.all)
                 if (r >= 0 && is_left(c, config_find(c->config, p->storage)) && (r = VEC_PUSH(&ret->all, *p)) >= 0)

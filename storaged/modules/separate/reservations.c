@@ -55,20 +55,18 @@ int job_separate_release(Job *j, const char *node, const char *user, struct stor
         int r;
 
         TRY(job_become_task(j, &(TaskSpec) { user }, err));
-        r = membership_check_quorum(c->members, err);
-        if (r >= 0 && (!membership_is_settled(c->members) || membership_find(c->members, node)))
+        TRY(membership_check_quorum(c->members, err));
+        if (!membership_is_settled(c->members) || membership_find(c->members, node))
                 return error_set(err, -EBUSY,
                                  MSG(NODE_NOT_LEFT_CLUSTER,
                                      "node '%s' has not left the cluster: finish its separation, or abort it"),
                                  node);
-        if (r >= 0)
-                r = reservations_list(j, node, &storages, err);
-        if (r >= 0 && storages.n == 0)
+        r = TRY(reservations_list(j, node, &storages, err));
+        if (storages.n == 0)
                 job_log(j, "no LUN is reserved because of a separation of node %s", node);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
-                r = job_cutoff_undo(j, node, storages.items[i], err);
-                if (r >= 0)
-                        job_log(j, "%s: no longer reserved against node %s", storages.items[i], node);
+        for (size_t i = 0; i < storages.n; i++) {
+                r = TRY(job_cutoff_undo(j, node, storages.items[i], err));
+                job_log(j, "%s: no longer reserved against node %s", storages.items[i], node);
         }
         return r;
 }

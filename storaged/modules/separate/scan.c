@@ -17,6 +17,7 @@
 #include "modules/guest/unlisted.h"
 #include "modules/move/plan.h"
 #include "modules/separate/parts.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 typedef struct Scan {
@@ -113,15 +114,12 @@ static bool stays_with(const Scan *v, const Guest *g, const char *volid)
 }
 
 /* Adds the volume's base, and the guests of other nodes that use the volume or a clone of it. */
-static int add_relatives(Scan *v, SeparateVolume *row)
+static void add_relatives(Scan *v, SeparateVolume *row)
 {
-        row->shared_with = json_object_new_array();
-        if (!row->shared_with)
-                return -ENOMEM;
+        row->shared_with = json_array();
         VEC_EACH (other, &v->content) {
-                if (is_clone_of(other, row) && !find_user(v, other) &&
-                    json_push(row->shared_with, json_object_new_uint64(other->vmid)) < 0)
-                        return -ENOMEM;
+                if (is_clone_of(other, row) && !find_user(v, other))
+                        json_array_append(row->shared_with, json_object_new_uint64(other->vmid));
                 if (!is_clone_of(row, other))
                         continue;
                 str_assign(&row->base, other->volid);
@@ -132,10 +130,8 @@ static int add_relatives(Scan *v, SeparateVolume *row)
                                     row->volid);
         }
         INVENTORY_EACH (g, &v->moves.guests)
-                if (g->vmid > 0 && stays_with(v, g, row->volid) &&
-                    json_push(row->shared_with, json_object_new_uint64(g->vmid)) < 0)
-                        return -ENOMEM;
-        return 0;
+                if (g->vmid > 0 && stays_with(v, g, row->volid))
+                        json_array_append(row->shared_with, json_object_new_uint64(g->vmid));
 }
 
 static void add_obstacle(Scan *v, const char *volid, const MovePlan *move)
@@ -220,8 +216,8 @@ static int add_volume(Job *j, Scan *v, const SeparateVolume *listed, const Guest
         if (g)
                 row.action = is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
         row.is_live = check_users(v, &row);
-        if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
-                return error_oom(err);
+        add_relatives(v, &row);
+        VEC_APPEND(&v->plan.volumes, row);
         v->plan.has_domains |= g && is_disk(listed) && g->owner == GUEST_LIBVIRT;
         v->plan.bytes += g ? row.size : 0;
         v->plan.needed += row.action == ACTION_COPY ? row.size : 0;
@@ -396,7 +392,8 @@ static int add_node(Scan *v)
                                                          "remove vmstatestorage from its configuration"));
                 }
         }
-        return str_set(&v->plan.node, v->core->node);
+        str_assign(&v->plan.node, v->core->node);
+        return 0;
 }
 
 /*

@@ -2,6 +2,7 @@
 /* /cluster/separate: a node leaves the cluster, with its guests and a storage of its own. */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "api/request.h"
 #include "base/try.h"
@@ -20,11 +21,12 @@
 static int add_properties(const Request *r, json_object *o, struct storaged_error *err)
 {
         const Type *type = request_get(r, "type") ? schema_find(r->core->schema, request_get(r, "type")) : NULL;
-        json_object *plain = json_ensure(o, "properties", json_object_new_object);
-        json_object *secrets = json_ensure(o, "secrets", json_object_new_object);
-        int n = plain && secrets ? 0 : -ENOMEM;
+        json_object *plain = json_ensure(o, "properties", json_empty_object);
+        json_object *secrets = json_ensure(o, "secrets", json_empty_object);
 
-        for (size_t i = r->params.n_path; n >= 0 && i < r->params.n; i++) {
+        if (!(plain && secrets))
+                TRY(-ENOMEM);
+        for (size_t i = r->params.n_path; i < r->params.n; i++) {
                 const Param *p = &r->params.items[i];
                 const ParamSpec *spec = param_spec_find(r->route->params, p->name);
                 const Property *property = type ? type_find_property(type, p->name) : NULL;
@@ -39,10 +41,10 @@ static int add_properties(const Request *r, json_object *o, struct storaged_erro
                         return error_set_param(err, -EINVAL, p->name,
                                                MSG(ALWAYS_RESTRICTED_NODE_LEAVES,
                                                    "the storage is always restricted to the node that leaves"));
-                n = json_add_string(property && (property->flags & STORAGED_PROPERTY_SECRET) ? secrets : plain, p->name,
-                                    p->value);
+                JSON_SET(property && (property->flags & STORAGED_PROPERTY_SECRET) ? secrets : plain,
+                         J_STRING(p->name, p->value));
         }
-        return n;
+        return 0;
 }
 
 static int decode(const Request *r, json_object *o, struct storaged_error *err)
@@ -59,9 +61,7 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
                 return error_set_param(err, -EINVAL, "wwid", "a LUN needs --type " VOLUME_GROUP_PLUGIN);
         if (request_get(r, "wwid") && luns_resolve(r->core, request_get(r, "wwid"), wwid, err) < 0)
                 return -EINVAL;
-        if (json_add_string(o, "node", node) < 0 || json_add_string(o, "user", r->user) < 0 ||
-            json_add_text(o, "wwid", wwid) < 0)
-                return -ENOMEM;
+        JSON_SET(o, J_STRING("node", node), J_STRING("user", r->user), J_TEXT("wwid", wwid));
         return add_properties(r, o, err);
 }
 
@@ -78,7 +78,7 @@ static void on_passed_on(void *userdata, int status, const char *body, size_t le
 /* Forwards the request to another cluster member, because a node does not run the commands of its own separation. */
 static int pass_on(Job *j, Request *r, struct storaged_error *err)
 {
-        AUTO(freep) char *target = strndup(r->target, strcspn(r->target, "?"));
+        AUTO(freep) char *target = xstrndup(r->target, strcspn(r->target, "?"));
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         const char *runner = separate_find_runner(r->core);
         JobCall *call;
@@ -91,7 +91,7 @@ static int pass_on(Job *j, Request *r, struct storaged_error *err)
                                  r->core->node);
         for (size_t i = r->params.n_path; i < r->params.n; i++)
                 everywhere_add_param(&form, r->params.items[i].name, r->params.items[i].value);
-        if (!target || strbuf_error(&form) < 0)
+        if (strbuf_error(&form) < 0)
                 return -ENOMEM;
         TRY(params_add(&r->params, "runner", runner, err));
         r->to_node = request_get(r, "runner");

@@ -65,7 +65,7 @@ static int command_run(Job *j, const SeparateRequest *request, struct storaged_e
         int r = journal_load(j, request->node, &s, err);
 
         if (request->phase == SEPARATE_PREPARE && (r == -ENOENT || s.state == SEPARATION_DONE))
-                r = create(j, &s, err);
+                r = TRY(create(j, &s, err));
         if (r < 0)
                 return r;
         if (request->phase == SEPARATE_ABORT)

@@ -106,8 +106,9 @@ static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storag
                                     .is_forced = true };
         JobCall *call;
 
-        if (!text || strlist_adds(&remove, "nodes") < 0)
+        if (!text)
                 return error_oom(err);
+        strlist_append(&remove, "nodes");
         call = job_call_new(j, err, "changing the nodes of storage '%s'", id);
         if (!call)
                 return err->code;
@@ -123,8 +124,12 @@ static int list_nodes(const Core *c, const StorageConfig *s, const char *node, b
 
         for (size_t i = 0; r >= 0 && i < s->nodes.n; i++)
                 if (!str_eq(s->nodes.items[i], node))
-                        r = strlist_adds(ret, s->nodes.items[i]);
-        return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? error_oom(err) : 0;
+                        strlist_append(ret, s->nodes.items[i]);
+        if (r < 0)
+                return error_oom(err);
+        if (is_with)
+                strlist_append(ret, node);
+        return 0;
 }
 
 /*
@@ -211,12 +216,12 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
 int sides_join(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = job_read_config(j, err);
+        int r = TRY(job_read_config(j, err));
 
-        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+        for (size_t i = 0; i < s->storages.n; i++)
                 if (s->storages.items[i].is_listed)
-                        r = side_set_listed(j, s, s->storages.items[i].id, true, err);
-        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                        TRY(side_set_listed(j, s, s->storages.items[i].id, true, err));
+        for (size_t i = 0; i < s->storages.n; i++)
                 r = side_wait_listed(j, s->node, s->storages.items[i].id, err);
         return r;
 }
@@ -255,13 +260,13 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
         AUTO(strbuf_deinit) StrBuf removed = STRBUF_INIT;
         AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
         Separation *s = separation;
-        int r = side_collect(j, NULL, s->node, &rows, err);
+        int r = TRY(side_collect(j, NULL, s->node, &rows, err));
 
         /*
          * Leave storage.cfg alone if the departed node is in a cluster again, because the file may now be another
          * cluster's. Proxmox VE lets a node join without asking storaged.
          */
-        if (r >= 0 && s->is_alone && membership_is_cluster(job_get_core(j)->members))
+        if (s->is_alone && membership_is_cluster(job_get_core(j)->members))
                 return separation_found(s, "the node is in a cluster again, so storage.cfg stays as it is");
         /*
          * Handle the storages on volume groups first, because a storage can't be removed while another has it as its

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The JSON of the structs in state.h: the stored journal, the answers of the API, and the messages between nodes. */
+#include "base/try.h"
 #include "modules/separate/state.h"
 #include "wire/json-literal.h"
 
@@ -201,8 +202,7 @@ static int copy_object(json_object *from, json_object **ret)
                 return -EBADMSG;
         if (from) {
                 json_object_object_foreach (from, key, value)
-                        if (json_add(copy, key, json_object_get(value)) < 0)
-                                return -ENOMEM;
+                        json_set_or_null(copy, key, json_object_get(value));
         }
         *ret = TAKE(copy);
         return 0;
@@ -212,7 +212,7 @@ static int copy_object(json_object *from, json_object **ret)
 static int read_steps(Separation *s)
 {
         AUTO_JSON *all = TAKE(s->other_steps);
-        int r = copy_object(all, &s->other_steps);
+        int r = TRY(copy_object(all, &s->other_steps));
 
         for (enum separate_step step = 0; r >= 0 && step < STEP_MAX; step++) {
                 const char *name = separate_step_get(step)->name;
@@ -228,7 +228,7 @@ int separation_from_json(json_object *journal, Separation *ret)
 {
         int r = json_struct_read(journal_fields, journal, ret, NULL);
 
-        if (r >= 0 && !ret->target.properties && !(ret->target.properties = json_object_new_object()))
+        if (r >= !ret->target.properties && !(ret->target.properties = json_empty_object()))
                 r = -ENOMEM;
         const bool is_valid = ret->version == SEPARATION_VERSION && ret->target.storage &&
                               json_object_is_type(ret->target.properties, json_type_object);
@@ -248,22 +248,24 @@ json_object *separation_to_json(const Separation *s)
 
         for (enum separate_step step = 0; r >= 0 && step < STEP_MAX; step++)
                 if (s->steps[step].state != STEP_PENDING)
-                        r = json_add_new(steps, separate_step_get(step)->name,
-                                         json_struct_new(outcome_fields, &s->steps[step]));
-        return r < 0 || json_add(journal, "steps", TAKE(steps)) < 0 ? NULL : TAKE(journal);
+                        JSON_SET(steps, J_VALUE(separate_step_get(step)->name,
+                                                json_checked(json_struct_new(outcome_fields, &s->steps[step]))));
+        if (r < 0)
+                return NULL;
+        JSON_SET(journal, J_VALUE("steps", TAKE(steps)));
+        return TAKE(journal);
 }
 
-static int add_outcome(const StepOutcome *o, json_object *row)
+static void add_outcome(const StepOutcome *o, json_object *row)
 {
-        if (json_add_string(row, "state", step_states[o->state] ?: "pending") < 0 ||
-            json_add_string(row, "found", o->found) < 0)
-                return -ENOMEM;
-        return o->time != 0 ? json_add_int(row, "time", o->time) : 0;
+        JSON_SET(row, J_STRING("state", step_states[o->state] ?: "pending"), J_STRING("found", o->found));
+        if (o->time != 0)
+                JSON_SET(row, J_INT("time", o->time));
 }
 
 json_object *separation_steps_to_json(const Separation *s)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         for (enum separate_step i = 0; i < STEP_MAX; i++) {
                 const Step *step = separate_step_get(i);
@@ -283,8 +285,8 @@ json_object *separation_steps_to_json(const Separation *s)
                          J_STRING("phase", separate_phases[separate_step_get_phase(i)]), J_STRING("title", step->title),
                          J_STRING("side", sides[is_on_node ? SIDE_NODE : SIDE_CLUSTER]),
                          J_BOOL01("undoable", !step->is_final));
-                if (s && add_outcome(&s->steps[i], row) < 0)
-                        return NULL;
+                if (s)
+                        add_outcome(&s->steps[i], row);
         }
         return TAKE(rows);
 }

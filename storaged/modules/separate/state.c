@@ -117,7 +117,7 @@ void separation_repeat_step(Separation *s, enum separate_step step)
                 return;
         s->steps[step].state = STEP_FAILED;
         /* Ignore a failure to set the text, because it is only for display. */
-        (void) str_set(&s->steps[step].found, MSG(HAS_REPEATED, "it has to be repeated"));
+        str_assign(&s->steps[step].found, MSG(HAS_REPEATED, "it has to be repeated"));
 }
 
 void separation_withdraw_commit(Separation *s)

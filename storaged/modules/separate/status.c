@@ -38,7 +38,7 @@ static int add_reserved(Job *j, const char *node, json_object *o, struct storage
 
         TRY(reservations_list(j, node, &storages, err));
         for (size_t i = 0; i < storages.n; i++)
-                if (json_push_unique(json_ensure(o, "reserved", json_object_new_array), storages.items[i]) < 0)
+                if (json_push_unique(json_ensure(o, "reserved", json_array), storages.items[i]) < 0)
                         return error_oom(err);
         return 0;
 }
@@ -64,10 +64,9 @@ int job_separate_show(Job *j, const char *node, json_object **ret, struct storag
 {
         AUTO(separation_deinit) Separation s = { 0 };
         const Core *c = job_get_core(j);
-        int r;
+        int r = str_eq(node, c->node) && load_own(c, &s) ? 0 : journal_load(j, node, &s, err);
 
-        r = str_eq(node, c->node) && load_own(c, &s) ? 0 : journal_load(j, node, &s, err);
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         if (r < 0)
                 return r;
         return describe(j, &s, *ret, err);
@@ -78,7 +77,7 @@ int job_separate_list(Job *j, json_object **ret, struct storaged_error *err)
         AUTO(separations_deinit) Separations all = { 0 };
         AUTO(separation_deinit) Separation own = { 0 };
 
-        *ret = json_object_new_array();
+        *ret = json_array();
         if (load_own(job_get_core(j), &own))
                 return describe(j, &own, json_push_object(*ret), err);
         TRY(journal_list(j, &all, err));

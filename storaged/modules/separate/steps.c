@@ -125,7 +125,7 @@ static bool is_skipped(const StepRun *run)
                                : !separation_wants_step(s, get_step(run));
 }
 
-static int set_state(const StepRun *run, enum step_state state, const char *found)
+static void set_state(const StepRun *run, enum step_state state, const char *found)
 {
         Separation *s = run->data;
         StepOutcome *outcome = &s->steps[get_step(run)];
@@ -133,7 +133,7 @@ static int set_state(const StepRun *run, enum step_state state, const char *foun
         step_outcome_deinit(outcome);
         outcome->state = state;
         outcome->time = time(NULL);
-        return str_set(&outcome->found, *found ? found : NULL);
+        str_assign(&outcome->found, *found ? found : NULL);
 }
 
 /* Notes a step's result. The journal is saved when the next step begins, or the command ends. */
@@ -148,7 +148,8 @@ static int note_end(Job *j, StepRun *run, int r, struct storaged_error *err)
         }
         if (r >= 0 && s->found[0])
                 separation_log(j, s, "  %s", s->found);
-        return set_state(run, r < 0 ? STEP_FAILED : STEP_DONE, r < 0 ? err->text : s->found) < 0 ? error_oom(err) : r;
+        set_state(run, r < 0 ? STEP_FAILED : STEP_DONE, r < 0 ? err->text : s->found);
+        return r;
 }
 
 static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
@@ -160,7 +161,8 @@ static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
         assert(get_step(run) <= STEP_LEAVE || separation_is_committed(s));
         s->found[0] = '\0';
         separation_log(j, s, "%s", run->step->title);
-        r = set_state(run, STEP_RUNNING, "") < 0 ? error_oom(err) : separation_save(j, s, err);
+        set_state(run, STEP_RUNNING, "");
+        r = separation_save(j, s, err);
         if (separation_is_committed(s))
                 job_undo(j);
         return r < 0 ? note_end(j, run, r, err) : 0;
@@ -220,7 +222,7 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
                 return separation_save(j, s, err);
         }
         s->state = SEPARATION_FAILED;
-        (void) str_set(&s->error, err->text);
+        str_assign(&s->error, err->text);
         (void) separation_save(j, s, &why); /* if this fails, the command shows as interrupted */
         return r;
 }

@@ -203,8 +203,10 @@ static void check_names(Job *j, const char *storage, SeparatePlan *plan)
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 AUTO(freep) char *copy = NULL;
 
-                if (v->action != ACTION_COPY || str_printf(&copy, "%s%s", storage, strchrnul(v->volid, ':')) < 0 ||
-                    job_node_call(j, &(NodeCall) { plan->node, "GET", { "storage", storage, "content", copy } }, NULL,
+                if (v->action != ACTION_COPY)
+                        continue;
+                copy = xasprintf("%s%s", storage, strchrnul(v->volid, ':'));
+                if (job_node_call(j, &(NodeCall) { plan->node, "GET", { "storage", storage, "content", copy } }, NULL,
                                   &why) < 0)
                         continue;
                 finding_add(plan, FINDING_GUEST_FILE, MSG(VOLUME_EXISTS_ALREADY, "volume '%s' exists already"), copy);
@@ -280,10 +282,11 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
 {
         AUTO_JSON *content = NULL;
         Separation *s = separation;
-        int r = job_read_config(j, err);
+        int r;
 
-        if (r < 0 || !s->target.type)
-                return r;
+        TRY(job_read_config(j, err));
+        if (!s->target.type)
+                return 0;
         if (config_find(job_get_core(j)->config, s->target.storage)) {
                 r = list_content(j, s, &content, err);
                 if (r >= 0 && json_count_rows(content) == 0)
@@ -297,9 +300,7 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
                                        r < 0 ? err->text : "it is not empty");
                         return 0;
                 }
-                r = side_remove_storage(j, s->target.storage, err);
+                TRY(side_remove_storage(j, s->target.storage, err));
         }
-        if (r < 0)
-                return r;
         return set_group(j, s, false, err);
 }

@@ -46,8 +46,8 @@ static const char *remedy_of(const Trial *t, bool is_owner)
  * Adds the result of one storage access test to the separation's list `proof`. If `remedy` is NULL, a failure gets the
  * default remedy.
  */
-static int note(const Trial *t, const char *node, const char *tried, const char *result, bool is_ok, const char *remedy,
-                struct storaged_error *err)
+static void note(const Trial *t, const char *node, const char *tried, const char *result, bool is_ok,
+                 const char *remedy)
 {
         bool is_leaving = str_eq(node, t->s->node);
         SeparateProof p = { .side = is_leaving ? SIDE_NODE : SIDE_CLUSTER,
@@ -60,18 +60,13 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
         p.tried = xstrdup(tried);
         p.result = xstrdup(result ?: "");
         p.remedy = is_ok ? NULL : xstrdup(remedy);
-        if (VEC_PUSH(&t->s->proof, p) >= 0)
-                return 0;
-        separate_proof_deinit(&p);
-        return error_oom(err);
+        VEC_APPEND(&t->s->proof, p);
 }
 
-static int note_uncertainty(const Trial *t, const char *node, const char *tried, const char *reason,
-                            struct storaged_error *err)
+static void note_uncertainty(const Trial *t, const char *node, const char *tried, const char *reason)
 {
-        return note(t, node, tried, reason, false,
-                    MSG(PROVES_NOTHING_MAKE_STORAGE_ANSWER, "this proves nothing: make the storage answer that node"),
-                    err);
+        note(t, node, tried, reason, false,
+             MSG(PROVES_NOTHING_MAKE_STORAGE_ANSWER, "this proves nothing: make the storage answer that node"));
 }
 
 /*
@@ -91,17 +86,26 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
         CutoffProof proof = { 0 };
         int r = job_cutoff_try(j, node, t->storage->id, &proof, err);
 
-        if (r < 0)
-                return r == -ECANCELED ? r : note_uncertainty(t, node, "write", err->text, err);
-        if (is_owner && proof.can_read && is_read_enough(j, t))
-                return note(t, node, "read", MSG(STORAGE_READ, "the storage is read-only"), true, NULL, err);
+        if (r < 0) {
+                if (r == -ECANCELED)
+                        return r;
+                note_uncertainty(t, node, "write", err->text);
+                return 0;
+        }
+        if (is_owner && proof.can_read && is_read_enough(j, t)) {
+                note(t, node, "read", MSG(STORAGE_READ, "the storage is read-only"), true, NULL);
+                return 0;
+        }
         /*
          * Fail the test if a node that should be locked out can still read. Only root may be refused, as with
          * root_squash.
          */
-        if (!is_owner && proof.can_read && !proof.is_read_only)
-                return note(t, node, proof.method, ONLY_ROOT, false, NULL, err);
-        return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
+        if (!is_owner && proof.can_read && !proof.is_read_only) {
+                note(t, node, proof.method, ONLY_ROOT, false, NULL);
+                return 0;
+        }
+        note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL);
+        return 0;
 }
 
 static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
@@ -109,18 +113,23 @@ static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, str
         const char *tried = t->written.mark == PROBE_FILE_WRITTEN ? MSG(READ_TEST_FILE, "read a test file")
                                                                   : MSG(READ_IDENTITY, "read its identity");
         AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
-        int r = probe_storage(j, node, t->storage->id, "look", t->mark, &seen, err);
+        TRY(probe_storage(j, node, t->storage->id, "look", t->mark, &seen, err));
         bool is_same = probe_is_same(&t->written, &seen);
 
-        if (r < 0)
-                return r;
-        if (!probe_is_conclusive(&seen))
-                return note_uncertainty(t, node, tried, seen.reason, err);
-        if (!is_owner && probe_is_squashed(&seen, t->traits))
-                return note(t, node, tried, ONLY_ROOT, false, NULL, err);
-        if (is_same)
-                return note(t, node, tried, "found", is_owner, NULL, err);
-        return note(t, node, tried, seen.code != 0 ? seen.reason : "not found", !is_owner, NULL, err);
+        if (!probe_is_conclusive(&seen)) {
+                note_uncertainty(t, node, tried, seen.reason);
+                return 0;
+        }
+        if (!is_owner && probe_is_squashed(&seen, t->traits)) {
+                note(t, node, tried, ONLY_ROOT, false, NULL);
+                return 0;
+        }
+        if (is_same) {
+                note(t, node, tried, "found", is_owner, NULL);
+                return 0;
+        }
+        note(t, node, tried, seen.code != 0 ? seen.reason : "not found", !is_owner, NULL);
+        return 0;
 }
 
 /*
@@ -136,15 +145,16 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
         if (r <= 0 || t->is_own) {
                 if (r < 0)
                         return r;
-                return note(t, node, "scan the SAN", r > 0 ? MSG(LUN_MAPPED, "the LUN is mapped") : PROOF_UNMAPPED,
-                            r == 0, NULL, err);
+                note(t, node, "scan the SAN", r > 0 ? MSG(LUN_MAPPED, "the LUN is mapped") : PROOF_UNMAPPED, r == 0,
+                     NULL);
+                return 0;
         }
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
         /* Fail the test if the LUN can't be read, because a failed test write would then be mistaken for a refusal. */
         if (r >= 0 && seen.reason)
-                r = note(t, node, MSG(READ_MAPPED_LUN, "read the mapped LUN"), seen.reason, false, NULL, err);
+                note(t, node, MSG(READ_MAPPED_LUN, "read the mapped LUN"), seen.reason, false, NULL);
         else if (r >= 0)
                 r = try_write(j, t, node, false, err);
         if (r >= 0)
@@ -190,10 +200,9 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
                 (void) snprintf(tried, sizeof(tried), MSG(REACH_STORAGE, "reach it as storage '%s'"), other->id);
                 TRY(probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err));
                 if (probe_is_same(&t->written, &seen))
-                        TRY(note(t, node, tried, "found", false,
-                                 MSG(REMOVE_DEFINITION_ABORT_USE,
-                                     "remove that definition, or abort and use another storage"),
-                                 err));
+                        note(t, node, tried, "found", false,
+                             MSG(REMOVE_DEFINITION_ABORT_USE,
+                                 "remove that definition, or abort and use another storage"));
         }
         return 0;
 }
@@ -209,8 +218,10 @@ static int try_nodes(Job *j, Trial *t, const StrList *nodes, struct storaged_err
                         ? probe_storage(j, owner, t->storage->id, "write", t->mark, &t->written, err)
                         : 0;
 
-        if (t->written.reason)
-                return note(t, owner, "write", t->written.reason, false, NULL, err);
+        if (t->written.reason) {
+                note(t, owner, "write", t->written.reason, false, NULL);
+                return 0;
+        }
         for (size_t i = 0; r >= 0 && i < nodes->n; i++) {
                 r = try_node(j, t, nodes->items[i], err);
                 if (r >= 0 && is_target)
@@ -238,9 +249,9 @@ static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_sh
                 return 0;
         if (!t.is_own && side_lists(storage, s->node)) {
                 separation_repeat_step(s, STEP_UNUSED);
-                return note(&t, s->node, "read storage.cfg",
-                            MSG(STORAGE_DEFINED_NODE, "the storage is defined for this node"), false,
-                            MSG(RUN_SEPARATE_DETACH_AGAIN, "run pvesm separate detach again"), err);
+                note(&t, s->node, "read storage.cfg", MSG(STORAGE_DEFINED_NODE, "the storage is defined for this node"),
+                     false, MSG(RUN_SEPARATE_DETACH_AGAIN, "run pvesm separate detach again"));
+                return 0;
         }
         if (!side_is_provable(storage)) {
                 separation_log(j, s, "  %s: not tried, because it is disabled or has no plugin", row->id);
@@ -332,7 +343,7 @@ int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *er
 int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, SeparateProbe *ret,
                   struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        AUTO_JSON *args = json_empty_object(), *answer = NULL;
         char token[STREAM_TOKEN_SIZE];
 
         stream_make_token(token);

@@ -21,7 +21,6 @@
 #include "modules/guest-domain/switch.h"
 #include "modules/move/plan.h"
 #include "modules/separate/parts.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -34,7 +33,7 @@ static int each_volume(Job *j, Separation *s, enum order order, volume_fn fn, st
 
         for (int round = 0; round < 2; round++)
                 VEC_EACH (v, &s->volumes)
-                        if (r >= 0 && v->action != ACTION_STAY && (v->base != NULL) == (round != (int) order))
+                        if (v->action != ACTION_STAY && (v->base != NULL) == (round != (int) order))
                                 r = fn(j, s, v, err);
         return r;
 }
@@ -56,7 +55,7 @@ static int ask_volume(Job *j, const Separation *s, const char *method, const cha
 static int ask_pair(Job *j, const char *node, enum separate_work work, const char *from, const char *to,
                     struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         JSON_SET(args, J_STRING("from", from), J_STRING("to", to));
         return ask_work(j, node, work, args, NULL, err);
@@ -184,13 +183,11 @@ int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_err
         char id[STORAGE_ID_MAX];
         VolumeCall call = { .op = VOLUME_PATH, .storage = id };
         AUTO_JSON *answer = NULL;
-        int r = volid_split(volid, id, &call.volname, err);
 
-        if (r >= 0)
-                r = job_volume(j, &call, &answer, err);
-        if (r >= 0)
-                str_assign(ret, json_get_string(answer, "path") ?: "");
-        return r;
+        TRY(volid_split(volid, id, &call.volname, err));
+        TRY(job_volume(j, &call, &answer, err));
+        str_assign(ret, json_get_string(answer, "path") ?: "");
+        return 0;
 }
 
 /* Gives a copy the mode of its original, since a hook script must stay executable. */
@@ -198,7 +195,7 @@ int attributes_work(Job *j, void *given, json_object **ret, struct storaged_erro
 {
         const char *original = json_get_string(given, "from") ?: "", *copy = json_get_string(given, "to") ?: "";
         AUTO(freep) char *from = NULL, *to = NULL;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         char id[STORAGE_ID_MAX];
         const StorageConfig *s;
         const char *volname;
@@ -243,7 +240,7 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                                              "running guest %s has '%s' in its drive: eject the image"),
                                          g->id, pair.from);
                 if (scan_guest_has(g, pair.from))
-                        r = job_guest_switch(j, g, &pair, 1, err);
+                        r = TRY(job_guest_switch(j, g, &pair, 1, err));
         }
         return r;
 }
@@ -280,10 +277,9 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
         int r;
 
         assert(v->action == ACTION_COPY && v->target); /* only our own copy is deleted */
-        r = ask_pair(j, s->node, WORK_MEDIA, v->target, v->volid, err);
-        if (r >= 0)
-                r = ask_volume(j, s, "DELETE", v->target, &upid, err);
-        return r < 0 || !upid ? r : follow(j, s, json_object_get_string(upid), &(TaskShare) { 0 }, NULL, err);
+        TRY(ask_pair(j, s->node, WORK_MEDIA, v->target, v->volid, err));
+        r = TRY(ask_volume(j, s, "DELETE", v->target, &upid, err));
+        return !upid ? r : follow(j, s, json_object_get_string(upid), &(TaskShare) { 0 }, NULL, err);
 }
 
 /* --- checking the copies before the old volumes are deleted, which may be weeks after the move */
@@ -300,7 +296,8 @@ static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid
         get_storage(volid, id);
         if (!path_is_local(stat.path))
                 return job_ceph_login_check(j, id, err);
-        return job_guest_agent(j, g, NULL, "grant", TEXTS("path", stat.path, "disk", n->slot), NULL, err);
+        return job_guest_agent(j, g, NULL, "grant", JSON_OBJECT(J_STRING("path", stat.path), J_STRING("disk", n->slot)),
+                               NULL, err);
 }
 
 static void check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan)
@@ -432,8 +429,9 @@ int return_work(Job *j, void *args, json_object **ret, struct storaged_error *er
 
         if (r >= 0 && source.move_state.state == MOVE_PHASE_NONE && side_is_provable(home))
                 r = plan_preview(j, &source, home, &move, err);
-        *ret = TEXTS("reason", move.reason, "remedy",
-                     move.obstacle == OBSTACLE_SNAPSHOTS ? "stop the guest, or delete them" : move.remedy);
+        *ret = JSON_OBJECT(J_STRING("reason", move.reason),
+                           J_STRING("remedy", move.obstacle == OBSTACLE_SNAPSHOTS ? "stop the guest, or delete them"
+                                                                                  : move.remedy));
         return r;
 }
 
@@ -450,7 +448,7 @@ int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err
                 if (v->action != ACTION_MOVE || !v->target || v->returned)
                         continue;
                 get_storage(v->volid, home);
-                args = TEXTS("from", v->target, "storage", home);
+                args = JSON_OBJECT(J_STRING("from", v->target), J_STRING("storage", home));
                 if (ask_work(j, s->node, WORK_RETURN, args, &answer, err) >= 0 && json_get_string(answer, "reason"))
                         return error_set(err, -EBUSY, "can't move volume '%s': %s; %s", v->target,
                                          json_get_string(answer, "reason"), json_get_string(answer, "remedy") ?: "");
@@ -507,10 +505,9 @@ static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storag
 
         if (v->is_kept)
                 return 0;
-        if (r >= 0)
-                r = side_get_others(c, config_find(c->config, id), s->node, &nodes, err);
         if (r < 0)
                 return r;
+        TRY(side_get_others(c, config_find(c->config, id), s->node, &nodes, err));
         return delete_old(j, s, nodes.n == 0 || strlist_has(&nodes, c->node) ? c->node : nodes.items[0], v, v->volid,
                           err);
 }

@@ -388,8 +388,9 @@ int change_thaw(Job *j, Change *c, struct storaged_error *err)
         if (!c->may_be_frozen)
                 return 0;
         r = change_call_guest(j, c, c->disks.items, "thaw",
-                              TEXTS("frozen", c->is_frozen ? "1" : NULL, "had-agent", c->had_agent ? "1" : NULL), NULL,
-                              err);
+                              JSON_OBJECT(J_STRING("frozen", c->is_frozen ? "1" : NULL),
+                                          J_STRING("had-agent", c->had_agent ? "1" : NULL)),
+                              NULL, err);
         c->is_frozen = false;
         c->may_be_frozen = r < 0;
         frozen_note(job_get_core(j), c->process, c->had_agent && r < 0);

@@ -39,7 +39,6 @@
 #include "modules/thin/module-state.h"
 #include "modules/thin/thin.h"
 #include "modules/thin/watch.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -108,23 +107,23 @@ unsigned thin_count_changes(const Core *c)
 int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
                  struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
-        json_object *params = json_ensure(args, "params", json_object_new_object);
+        AUTO_JSON *args = json_empty_object();
+        json_object *params = json_ensure(args, "params", json_empty_object);
         WorkerCall request = { .op = "act",
                                .args = args,
                                .fd = -1,
                                .timeout_usec = TIMEOUT_USEC,
                                .done = job_call_on_body,
                                .ask = on_ask };
-        int r = json_add_string(args, "action", a->action);
+        int r;
+
+        JSON_SET(args, J_STRING("action", a->action));
         Core *c = job_get_core(j);
         const bool is_counted = thin_module_state(c)->watch && (lock || str_eq(a->action, ACTION_GROW));
         JobCall *wait;
 
-        for (const struct storaged_pair *p = a->args; r >= 0 && p->key; p++)
-                r = json_add_string(params, p->key, p->value);
-        if (r < 0)
-                return error_oom(err);
+        for (const struct storaged_pair *p = a->args; p->key; p++)
+                JSON_SET(params, J_STRING(p->key, p->value));
         if ((!*call->worker || !worker_is_idle(*call->worker)) && start_worker(c, call, err) < 0)
                 return err->code;
         request.userdata = wait = job_call_new(j, err, "running '%s' on storage '%s'", a->action, call->storage);

@@ -48,7 +48,7 @@ static void note_event(ThinWatch *w, json_object *event)
 static int listen_once(Job *j, ThinLane *lane, struct storaged_error *err)
 {
         ThinWatch *w = thin_module_state(job_get_core(j))->watch;
-        AUTO_JSON *sockets = json_object_new_object(), *answer = NULL;
+        AUTO_JSON *sockets = json_empty_object(), *answer = NULL;
         int r;
 
         VEC_EACH (g, &w->guests)

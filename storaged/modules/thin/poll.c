@@ -58,9 +58,9 @@ static ThinGuest *note_guest(ThinWatch *w, json_object *row)
                         return *g;
         fresh = xcalloc(1, sizeof(*fresh));
         fresh->events = xstrdup(events);
-        if (guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0 ||
-            VEC_PUSH(&w->guests, fresh) < 0)
+        if (guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0)
                 return NULL;
+        VEC_APPEND(&w->guests, fresh);
         fresh->is_admitted = !guest_process_is_younger(fresh->process.started);
         return TAKE(fresh);
 }
@@ -187,7 +187,7 @@ void thin_search_soon(Core *c)
  */
 static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
 {
-        AUTO_JSON *question = json_object_new_object();
+        AUTO_JSON *question = json_empty_object();
         bool sends_events = g->events || thin_guest_get_agent(g) == AGENT_LIBVIRT;
 
         VEC_EACH (d, &w->disks) {
@@ -199,7 +199,7 @@ static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
                         continue;
                 threshold = thin_get_threshold(&d->fill, &d->storage->pace);
                 (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
-                row = json_ensure(question, device, json_object_new_object);
+                row = json_ensure(question, device, json_empty_object);
                 /*
                  * Set no write threshold if the image has already passed it, because it would raise an event at each
                  * write.
@@ -280,8 +280,7 @@ static void resume(Job *j, const ThinGuest *g)
         VEC_EACH (d, &thin_module_state(job_get_core(j))->watch->disks) {
                 if (d->guest != g)
                         continue;
-                if (strlist_adds(&names, d->volname) < 0)
-                        return;
+                strlist_append(&names, d->volname);
                 (void) snprintf(volid, sizeof(volid), "%s:%s", d->storage->id, d->volname);
         }
         if (names.n > 0 && job_resume_grown(j, g->process.pid, volid, &names, &err) < 0)

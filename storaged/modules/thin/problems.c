@@ -145,7 +145,7 @@ static void check_writer_lock(Problems *list, const ThinStorage *s, const char *
 
                 if (node && may_grow && !strlist_has(&guests, d->guest->process.id)) {
                         strbuf_addf(&names, "%sguest %s", guests.n > 0 ? ", " : "", d->guest->process.id);
-                        list->has_failed |= strlist_adds(&guests, d->guest->process.id) < 0;
+                        strlist_append(&guests, d->guest->process.id);
                 }
         }
         if (!names.data)

@@ -35,7 +35,6 @@
 #include "modules/thin/module-state.h"
 #include "modules/thin/record-kinds.h"
 #include "modules/thin/thin.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -88,7 +87,7 @@ static int temp_extension_init(TempExtension *l, Job *j, const char *volid, stru
 /* Writes the record of the temporary extension. `paused` is a guest that is about to be paused, or NULL. */
 static int save(TempExtension *l, const Guest *paused)
 {
-        AUTO_JSON *record = json_object_new_object();
+        AUTO_JSON *record = json_empty_object();
 
         JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("daemon", l->is_of_daemon),
                  J_BOOL01("surplus", l->is_surplus), J_IF(l->is_lead, J_BOOL01("lead", true)),
@@ -170,8 +169,10 @@ static int ask(TempExtension *l, const char *command, json_object **ret)
 
 static int ask_libvirt(TempExtension *l, const DiskRef *drive, const char *op, json_object **ret)
 {
-        return job_guest_agent(l->job, l->guest, NULL, op,
-                               TEXTS("disk", drive->slot, "volname", volid_get_file_name(l->volname)), ret, l->err);
+        return job_guest_agent(
+                l->job, l->guest, NULL, op,
+                JSON_OBJECT(J_STRING("disk", drive->slot), J_STRING("volname", volid_get_file_name(l->volname))), ret,
+                l->err);
 }
 
 /* Fails with -EAGAIN if QEMU has block jobs or exports, which write even while the guest is paused. */
@@ -386,10 +387,8 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
 {
         const char *paused = json_get_string(record, "paused");
         AUTO(temp_extension_deinit) TempExtension l;
-        int r = temp_extension_init(&l, j, json_get_string(record, "volume"), err);
+        int r = TRY(temp_extension_init(&l, j, json_get_string(record, "volume"), err));
 
-        if (r < 0)
-                return r;
         const enum thin_writing writing = thin_get_writing(job_get_core(j), l.storage, l.volname);
         if (writing == THIN_WRITER_OPEN && !paused)
                 return BACKGROUND_E_AGAIN;
@@ -611,9 +610,9 @@ static bool is_only_read(json_object *nodes, json_object *stats, const char *pat
 
 static int ask_with(TempExtension *l, const char *command, const char *flag, json_object **ret)
 {
-        AUTO_JSON *args = json_with(json_object_new_object(), flag, json_object_new_boolean(true));
+        AUTO_JSON *args = JSON_OBJECT(J_BOOLEAN(flag, true));
 
-        return args ? job_qmp(l->job, NULL, l->guest, command, args, ret, l->err) : error_oom(l->err);
+        return job_qmp(l->job, NULL, l->guest, command, args, ret, l->err);
 }
 
 /* Finds the guest by its configuration, since in the middle of a snapshot the guest does not have the volume open. */
@@ -639,8 +638,8 @@ static int trim_if_only_read(TempExtension *l, const char *snapshot)
         AUTO_JSON *place = NULL, *nodes = NULL, *stats = NULL;
 
         TRY(find_unlocked_guest(l));
-        TRY(job_volume_by_id(l->job, (VolumeCall) { VOLUME_PATH }, l->volid, TEXTS("snapshot", snapshot), &place,
-                             l->err));
+        TRY(job_volume_by_id(l->job, (VolumeCall) { VOLUME_PATH }, l->volid,
+                             JSON_OBJECT(J_STRING("snapshot", snapshot)), &place, l->err));
         TRY(lock(l));
         TRY(find_unlocked_guest(l));
         TRY(ask_with(l, "query-named-block-nodes", "flat", &nodes));
@@ -654,7 +653,7 @@ static int trim_if_only_read(TempExtension *l, const char *snapshot)
 static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
 {
         const char *snapshot = strrchr(id, '@') + 1;
-        AUTO(freep) char *volid = strndup(id, (size_t) (snapshot - 1 - (char *) id));
+        AUTO(freep) char *volid = xstrndup(id, (size_t) (snapshot - 1 - (char *) id));
         AUTO(temp_extension_deinit) TempExtension l;
         int r = temp_extension_init(&l, j, volid, err);
 
@@ -715,7 +714,7 @@ const BackgroundTask temp_extension_background_task = {
 
 /* --- handling the requests that begin and end a temporary extension */
 
-static int describe(const TempExtension *l, json_object *answer, json_object **ret)
+static void describe(const TempExtension *l, json_object *answer, json_object **ret)
 {
         uint64_t size = json_get_uint(answer, "size", 0);
         AUTO(freep) char *warning = NULL;
@@ -724,9 +723,8 @@ static int describe(const TempExtension *l, json_object *answer, json_object **r
                 warning = xasprintf("storage '%s' can't hold '%s' at its full size: it can give it %" PRIu64
                                     " MiB, and this task fails if the storage fills up",
                                     l->storage, l->volname, json_get_uint(answer, "most", 0) >> 20);
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         JSON_SET(*ret, J_UINT("size", size), J_STRING("warning", warning));
-        return 0;
 }
 
 static int open_request(TempExtension *l, Job *j, const char *volid, struct storaged_error *err)
@@ -759,7 +757,8 @@ int job_temp_extension_begin(Job *j, const char *volid, json_object **ret, struc
         temp_extension_return_soon(c);
         if (r < 0)
                 return r;
-        return describe(&l, answer, ret);
+        describe(&l, answer, ret);
+        return 0;
 }
 
 int job_temp_extension_end(Job *j, const char *volid, struct storaged_error *err)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes that list a node's thin disks, inflate them, and extend one for the duration of a job of Proxmox VE. */
+#include "api/params-decode.h"
 #include "api/routes/volume-api.h"
 #include "base/alloc.h"
 #include "modules/thin/guest-disks.h"
@@ -27,11 +28,9 @@ static int run_list(Job *j, Request *r, json_object **ret, struct storaged_error
 
 static int run_inflate(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        InflateCall call = { .storage = request_get(r, "storage"),
-                             .user = r->user,
-                             .is_dry_run = params_get_bool(&r->params, "dry-run", false),
-                             .is_abort = params_get_bool(&r->params, "abort", false) };
+        InflateCall call = { .storage = request_get(r, "storage"), .user = r->user };
 
+        PARAMS_DECODE(&r->params, r->route->params, InflateCall, &call);
         if (request_get(r, "volume")) {
                 call.volname = request_get_volname(r, err);
                 if (!call.volname)
@@ -43,12 +42,9 @@ static int run_inflate(Job *j, Request *r, json_object **ret, struct storaged_er
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec inflate_params[] = {
         { .name = "volume", .complete = "volume", .description = "Only this volume. Default: all of the storage." },
-        { .name = "dry-run",
-          .type = PARAM_BOOLEAN,
-          .description = "Only show the space that is needed, and the disks that can't be inflated." },
-        { .name = "abort",
-          .type = PARAM_BOOLEAN,
-          .description = "Give up an unfinished inflation. The disk stays thin." },
+        OPTION(InflateCall, is_dry_run, "dry-run", PARAM_BOOLEAN,
+               "Only show the space that is needed, and the disks that can't be inflated."),
+        OPTION(InflateCall, is_abort, "abort", PARAM_BOOLEAN, "Give up an unfinished inflation. The disk stays thin."),
         { 0 },
 };
 

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "core/config/traits.h"
 #include "host/guest-process.h"
@@ -89,7 +90,7 @@ bool thin_note_failure(char **failure, const struct storaged_error *err)
         bool is_new = err && err->code != -ECANCELED && !str_eq(*failure, err->text);
 
         free(*failure);
-        *failure = err ? strdup(err->text) : NULL;
+        *failure = err ? xstrdup(err->text) : NULL;
         return is_new;
 }
 
@@ -405,8 +406,9 @@ static bool has_active_images(const StorageConfig *s)
         glob_t found;
         int r;
 
-        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 || str_printf(&pattern, "%s/*.qcow2", dir) < 0)
+        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0)
                 return true;
+        pattern = xasprintf("%s/*.qcow2", dir);
         r = glob(pattern, GLOB_NOSORT, NULL, &found);
         globfree(&found);
         return r != GLOB_NOMATCH;
@@ -429,10 +431,11 @@ static ThinStorage *add_storage(Core *c, const StorageConfig *s)
 
         if (!can_be_thin || !has_active_images(s))
                 return NULL;
-        thin_module_state(c)->watch = thin_module_state(c)->watch ?: calloc(1, sizeof(*thin_module_state(c)->watch));
-        fresh = calloc(1, sizeof(*fresh));
-        if (!thin_module_state(c)->watch || !fresh || VEC_PUSH(&thin_module_state(c)->watch->storages, fresh) < 0)
+        thin_module_state(c)->watch = thin_module_state(c)->watch ?: xcalloc(1, sizeof(*thin_module_state(c)->watch));
+        fresh = xcalloc(1, sizeof(*fresh));
+        if (!thin_module_state(c)->watch || !fresh)
                 return NULL;
+        VEC_APPEND(&thin_module_state(c)->watch->storages, fresh);
         (void) snprintf(fresh->id, sizeof(fresh->id), "%s", s->id);
         fresh->pace.delay_usec = FIRST_DELAY_USEC;
         fresh->pace.extension_usec = FIRST_EXTENSION_USEC;

@@ -45,7 +45,8 @@ static json_object *report_of(const Member *m, const Gathered *answer)
 static int add_report(json_object *reports, const Core *c, const Member *m, const Gathered *answer)
 {
         (void) c;
-        return json_push(reports, report_of(m, answer));
+        json_array_append(reports, report_of(m, answer));
+        return 0;
 }
 
 static int gather_reports(Job *j, json_object **ret, struct storaged_error *err)

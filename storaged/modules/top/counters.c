@@ -86,7 +86,7 @@ int disk_stats_parse(const char *text, DiskStats *ret)
                 DeviceStats device = { 0 };
 
                 if (parse_line(text, &device) >= 0)
-                        TRY(VEC_PUSH(ret, device));
+                        VEC_APPEND(ret, device);
                 text += strcspn(text, "\n");
                 text += strspn(text, "\n");
         }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes for the current I/O figures, and for a LUN's history. */
+#include "api/params-decode.h"
 #include "base/message.h"
 #include "api/request.h"
 #include "core/config/config.h"
@@ -19,12 +20,9 @@ static void get_node_io(Request *r)
 
 static int get_cluster_io(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        TopQuery q = { .user = r->user,
-                       .node = request_get(r, "node"),
-                       .storage = request_get(r, "storage"),
-                       .guest = request_get(r, "guest"),
-                       .sort = request_get(r, "sort") ?: "latency" };
+        TopQuery q = { .user = r->user, .sort = "latency" };
 
+        PARAMS_DECODE(&r->params, r->route->params, TopQuery, &q);
         if (q.node) {
                 int found = node_locate(r->core, "node", q.node, err);
 
@@ -53,18 +51,12 @@ static void get_lun_history(Request *r)
 static const char *const sort_keys[] = { "latency", "iops", "throughput", NULL };
 
 static const ParamSpec cluster_params[] = {
-        { .name = "guest",
-          .max_length = 255,
-          .description = "Only the guest with this id or name, and its storages' LUNs." },
-        { .name = "node", .max_length = 255, .complete = "node", .description = "Only this node." },
-        { .name = "sort",
-          .type = PARAM_ENUM,
-          .values = sort_keys,
-          .description = "The figure to sort by; default latency." },
-        { .name = "storage",
-          .type = PARAM_NAME,
-          .complete = "storage",
-          .description = "Only the disks and LUNs of this storage." },
+        OPTION(TopQuery, guest, "guest", PARAM_STRING, "Only the guest with this id or name, and its storages' LUNs.",
+               .max_length = 255),
+        OPTION(TopQuery, node, "node", PARAM_STRING, "Only this node.", .max_length = 255, .complete = "node"),
+        OPTION(TopQuery, sort, "sort", PARAM_ENUM, "The figure to sort by; default latency.", .values = sort_keys),
+        OPTION(TopQuery, storage, "storage", PARAM_NAME, "Only the disks and LUNs of this storage.",
+               .complete = "storage"),
         { 0 },
 };
 

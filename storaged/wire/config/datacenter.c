@@ -7,12 +7,14 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/parse.h"
 #include "base/textfile.h"
 #include "base/try.h"
 #include "wire/config/bwlimit.h"
 #include "wire/config/ha-config.h"
+#include "wire/json-literal.h"
 #include "wire/network.h"
 
 #define USE_POLICY \
@@ -30,42 +32,44 @@ static bool is_object(const char *key)
         return false;
 }
 
-static int add_list(json_object *to, const char *key, char *text)
+static void add_list(json_object *to, const char *key, char *text)
 {
-        AUTO_JSON *list = json_object_new_array();
+        AUTO_JSON *list = json_array();
 
-        if (!list)
-                return -ENOMEM;
         while (text)
-                TRY(json_push(list, json_object_new_string(strsep(&text, ";"))));
-        return json_add(to, key, TAKE(list));
+                json_array_append(list, json_string(strsep(&text, ";")));
+        JSON_SET(to, J_VALUE(key, TAKE(list)));
 }
 
-static int add_value(json_object *to, const char *key, char *text)
+static void add_value(json_object *to, const char *key, char *text)
 {
         bool is_numeric = str_eq(key, "max_workers") || str_eq(key, "lower") || str_eq(key, "upper");
         int64_t number;
 
-        if (str_eq(key, "registered-tags") || str_eq(key, "user-allow-list"))
-                return add_list(to, key, text);
-        if (is_numeric && parse_i64(text, &number) == 0)
-                return json_add_int(to, key, number);
-        return json_add_string(to, key, text);
+        if (str_eq(key, "registered-tags") || str_eq(key, "user-allow-list")) {
+                add_list(to, key, text);
+                return;
+        }
+        if (is_numeric && parse_i64(text, &number) == 0) {
+                JSON_SET(to, J_INT(key, number));
+                return;
+        }
+        JSON_SET(to, J_STRING(key, text));
 }
 
-static int add_object(json_object *to, const char *key, char *text)
+static void add_object(json_object *to, const char *key, char *text)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
 
         while (text) {
                 char *value = strsep(&text, ","), *name = strsep(&value, "=");
 
                 if (value)
-                        TRY(add_value(o, name, value));
+                        add_value(o, name, value);
                 else
-                        TRY(json_add_text(o, "type", name)); /* a bare value, as in "migration: secure" */
+                        JSON_SET(o, J_TEXT("type", name)); /* a bare value, as in "migration: secure" */
         }
-        return json_add_new(to, key, TAKE(o));
+        JSON_SET(to, J_VALUE(key, TAKE(o)));
 }
 
 typedef struct Reader {
@@ -81,23 +85,23 @@ static int note_option(const Reader *p, unsigned number, const char *key, const 
 
         if (reason) {
                 TRY(ignored_add(p->ignored, number, MSG(IS_IGNORED, "'%.64s' is ignored: %s"), key, reason));
-                return json_add_uint(p->lines, key, number);
+                JSON_SET(p->lines, J_UINT(key, number));
+                return 0;
         }
         if (earlier > 0 &&
             ignored_add(p->ignored, earlier, MSG(IGNORED_LINE_REPLACES, "'%.64s' is ignored: line %u replaces it"), key,
                         number) < 0)
                 return -ENOMEM;
-        return json_add_uint(p->lines, key, number);
+        JSON_SET(p->lines, J_UINT(key, number));
+        return 0;
 }
 
 /* Parses one line. Messages never quote a value, because the value of http_proxy has a password. */
 static int add_line(const Reader *p, const TextLine *line, unsigned number)
 {
-        AUTO(freep) char *copy = strndup(line->s, line->len);
+        AUTO(freep) char *copy = xstrndup(line->s, line->len);
         char *key, *value;
 
-        if (!copy)
-                return -ENOMEM;
         key = copy + strspn(copy, " \t");
         if (*key == '#' || (size_t) (key - copy) == line->len)
                 return 0;
@@ -112,20 +116,22 @@ static int add_line(const Reader *p, const TextLine *line, unsigned number)
                 return ignored_add(p->ignored, number,
                                    MSG(IGNORED_REMOVE_BLANKS, "'%.64s' is ignored: remove the blanks before it"), key);
         TRY(note_option(p, number, key, value));
-        return is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
+        if (is_object(key)) {
+                add_object(p->options, key, value);
+                return 0;
+        }
+        add_value(p->options, key, value);
+        return 0;
 }
 
 int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
                      IgnoredLines *ignored)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
-        AUTO_JSON *options = json_object_new_object(), *lines = json_object_new_object();
+        AUTO_JSON *options = json_empty_object(), *lines = json_empty_object();
         const Reader reader = { format, options, lines, ignored };
 
-        if (options && lines)
-                TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
-        else
-                return -ENOMEM;
+        TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
         if (file.nul_line > 0)
                 TRY(ignored_add(ignored, file.nul_line, TEXTFILE_NUL_MESSAGE, file.nul_line));
         for (size_t i = 0; i < file.n_lines; i++)

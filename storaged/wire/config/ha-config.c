@@ -78,13 +78,16 @@ int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *er
 
         if (!name)
                 name = str_skip(text, "unit:");
-        if (parse_vmid(text, strlen(text), &vmid) == 0)
-                return str_printf(ret, "vm:%s", text) < 0 ? error_oom(err) : 0;
+        if (parse_vmid(text, strlen(text), &vmid) == 0) {
+                *ret = xasprintf("vm:%s", text);
+                return 0;
+        }
         if (!name || !is_resource_name(name))
                 return error_set_param(err, -EINVAL, "sid",
                                        MSG(INVALID_RESOURCE, "invalid resource '%s': " USE_RESOURCE),
                                        str_show(text, strlen(text), shown, sizeof(shown)));
-        return str_printf(ret, "%s", text) < 0 ? error_oom(err) : 0;
+        *ret = xasprintf("%s", text);
+        return 0;
 }
 
 static bool is_domain_name(const char *s)
@@ -221,7 +224,11 @@ static int read_unused_flag(HaSection *s, const char *value)
 
 static int read_group(HaSection *s, const char *value)
 {
-        return is_name(value) ? str_set(&s->group, value) : -EINVAL;
+        if (is_name(value)) {
+                str_assign(&s->group, value);
+                return 0;
+        }
+        return -EINVAL;
 }
 
 static int read_domain(HaSection *s, const char *value)
@@ -230,7 +237,11 @@ static int read_domain(HaSection *s, const char *value)
         const bool is_quoted = len > 2 && value[0] == '/' && value[len - 1] == '/';
         AUTO(freep) char *name = is_quoted ? xstrndup(value + 1, len - 2) : xstrdup(value);
 
-        return is_domain_name(name) ? str_set(&s->domain, name) : -EINVAL;
+        if (is_domain_name(name)) {
+                str_assign(&s->domain, name);
+                return 0;
+        }
+        return -EINVAL;
 }
 
 static int read_affinity(HaSection *s, const char *value)
@@ -268,7 +279,8 @@ static int read_comment(HaSection *s, const char *value)
                 }
         }
         TRY(strbuf_error(&b));
-        return str_set(&s->comment, is_utf8(b.data, b.len) ? b.data : value);
+        str_assign(&s->comment, is_utf8(b.data, b.len) ? b.data : value);
+        return 0;
 }
 
 static int read_volumes(HaSection *s, const char *value)
@@ -307,8 +319,9 @@ static int read_nodes(HaSection *s, const char *value)
                 if (!is_made_of(name, LETTERS_AND_DIGITS, LETTERS_AND_DIGITS "-_.") ||
                     (priority && read_number(priority, HA_PRIORITY_MAX, &node.priority) < 0))
                         return -EINVAL;
-                if (VEC_PUSH(&s->nodes, node) < 0 || str_set(&s->nodes.items[s->nodes.n - 1].name, name) < 0)
+                if (VEC_PUSH(&s->nodes, node) < 0)
                         return -ENOMEM;
+                str_assign(&s->nodes.items[s->nodes.n - 1].name, name);
         }
         return words.n == 0 || has_duplicate(&words) ? -EINVAL : 0;
 }
@@ -327,10 +340,10 @@ static int read_resources(HaSection *s, const char *value)
                  * resources.
                  */
                 if (container && is_resource_name(container)) {
-                        TRY(strlist_adds(&s->resources, words.items[i]));
+                        strlist_append(&s->resources, words.items[i]);
                 } else {
                         TRY(ha_resource_id_parse(words.items[i], &id, NULL));
-                        TRY(strlist_adds(&s->resources, id));
+                        strlist_append(&s->resources, id);
                 }
         }
         return words.n == 0 || has_duplicate(&s->resources) ? -EINVAL : 0;
@@ -486,7 +499,13 @@ static int read_section(Reader *p, enum ha_file file)
         p->to = (HaSection) {
                 .type = (enum ha_type) type, .line = s->line, .max_restart = 1, .max_relocate = 1, .has_failback = true
         };
-        r = is_resource ? str_printf(&p->to.id, "%s:%s", s->type, s->id) : str_set(&p->to.id, s->id);
+        if (is_resource) {
+                p->to.id = xasprintf("%s:%s", s->type, s->id);
+                r = 0;
+        } else {
+                str_assign(&p->to.id, s->id);
+                r = 0;
+        }
         for (size_t i = 0; r >= 0 && i < s->n_pairs; i++)
                 r = read_pair(p, &s->pairs[i]);
         p->to.is_mistyped = p->is_left_alone;

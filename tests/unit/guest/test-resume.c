@@ -127,7 +127,7 @@ static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resum
 
         assert_int_equal(pauses_keep(c, &(Inventory) { .guests = { .items = g, .n = 1 } }), 0);
         if (str_eq(g->state, "io-error"))
-                assert_int_equal(pauses_note(c, g, why, is_resumed), 0);
+                pauses_note(c, g, why, is_resumed);
         pauses_report(&list);
         return list.found.n;
 }
@@ -171,7 +171,7 @@ static bool look_with_writes(Core *c, Guest *g, uint64_t n_writes)
         if (guest_is_stalled(g)) {
                 pauses_suspect_array(c, g, disk);
                 guest_control_module_state(c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
-                assert_int_equal(pauses_note(c, g, NULL, true), 0);
+                pauses_note(c, g, NULL, true);
         }
         return pauses_exist(c);
 }

@@ -10,7 +10,6 @@
 #include "base/str.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "wire/config/guestconf.h"
-#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
@@ -57,7 +56,7 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
                        struct storaged_error *err)
 {
         const char *disk = json_get_string(args, "disk") ?: "", *path;
-        AUTO_JSON *copy = json_object_new_object();
+        AUTO_JSON *copy = json_empty_object();
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         virDomainBlockJobInfo job = { 0 };
         const xmlNode *node, *mirror;
@@ -77,18 +76,19 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
         if (mirror && disk_xml_locate(virDomainGetConnect(domain), mirror, json_get(args, "places"), copy) < 0)
                 return -ENOMEM;
         if ((job.type == 0 && !mirror) || !has_target(args, copy))
-                return (*ret = TEXTS("state", "none")) ? 0 : -ENOMEM;
-        *ret = TEXTS("state", str_eq(xml_get(mirror, "ready"), "yes") ? "ready" : "running");
+                return (*ret = JSON_OBJECT(J_STRING("state", "none"))) ? 0 : -ENOMEM;
+        *ret = JSON_OBJECT(J_STRING("state", str_eq(xml_get(mirror, "ready"), "yes") ? "ready" : "running"));
         path = json_get_string(copy, "path") ?: "";
         is_thin_device = json_get(copy, "volume") && path_is_device(path) && str_ends_with(path, ".qcow2");
         /* Read statistics only if needed: QEMU examines each file for them, so a hung target would stall the guest. */
-        if (with_end && is_thin_device)
-                r = json_add_uint(*ret, "target-end", read_target_end(domain, disk));
+        if (with_end && is_thin_device) {
+                JSON_SET(*ret, J_UINT("target-end", read_target_end(domain, disk)));
+                r = 0;
+        }
         if (r < 0)
                 return r;
-        TRY(json_add_uint(*ret, "done", job.cur));
-        TRY(json_add_uint(*ret, "total", job.end));
-        return json_add_uint(*ret, "speed", job.bandwidth);
+        JSON_SET(*ret, J_UINT("done", job.cur), J_UINT("total", job.end), J_UINT("speed", job.bandwidth));
+        return 0;
 }
 
 static int act(virDomain *domain, const char *op, json_object *args)
@@ -109,24 +109,26 @@ int block_job_run_in_domain(virDomain *domain, const char *op, json_object *args
                             struct storaged_error *err)
 {
         struct storaged_error refusal = STORAGED_ERROR_INIT;
-        int r = read_status(domain, args, str_eq(op, "job"), ret, err);
+        TRY(read_status(domain, args, str_eq(op, "job"), ret, err));
         const char *state = json_get_string(*ret, "state");
 
-        if (r < 0 || str_eq(op, "job"))
-                return r;
-        if (str_eq(state, "none") || (str_eq(op, "pivot") && !str_eq(state, "ready")))
-                return json_add_bool01(*ret, "refused", true);
+        if (str_eq(op, "job"))
+                return 0;
+        if (str_eq(state, "none") || (str_eq(op, "pivot") && !str_eq(state, "ready"))) {
+                JSON_SET(*ret, J_BOOL01("refused", true));
+                return 0;
+        }
         if (act(domain, op, args) < 0)
                 (void) domain_fail("steer the disk's job", &refusal);
         json_object_put(TAKE(*ret));
         TRY(read_status(domain, args, false, ret, err));
-        TRY(json_add_bool01(*ret, "refused", refusal.code < 0));
-        return json_add_text(*ret, "error", refusal.text);
+        JSON_SET(*ret, J_BOOL01("refused", refusal.code < 0), J_TEXT("error", refusal.text));
+        return 0;
 }
 
 int block_job_finish_in_domain(virDomain *domain, const char *disk, const char *target, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         JSON_SET(args, J_STRING("disk", disk), J_STRING("target", target));
         for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "wire/json-literal.h"
 #include "wire/qemu-args.h"
 #include "wire/secret-name.h"
 
@@ -28,16 +29,14 @@ static bool is_readable(const char *path, uint64_t uid, uint64_t gid)
 
 int ceph_check_storage(virConnect *connection, json_object *args, struct storaged_error *err)
 {
-        AUTO_JSON *file = NULL, *qemu = json_object_new_object();
-        int r = qemu_file_parse(json_get_string(args, "path"), &file);
+        AUTO_JSON *file = NULL, *qemu = json_empty_object();
+        TRY(qemu_file_parse(json_get_string(args, "path"), &file));
         json_object *options = json_get(file, "options");
         const char *id = json_get_string(args, "storage"), *name = json_get_string(file, "path") ?: "";
         const char *conf = json_get_string(options, "conf"), *user = json_get_string(options, "id");
         const bool has_own_login = json_get(options, "keyring") || json_get(options, "mon_host");
         uint64_t uid;
 
-        if (r < 0)
-                return r;
         TRY(fit_add_qemu_user(connection, qemu, err));
         uid = json_get_uint(qemu, "uid", 0);
         if (strchr(name, '/') != strrchr(name, '/'))
@@ -117,7 +116,8 @@ static int renew_domain(virDomain *domain, const Login *login, json_object *chan
         if (r < 0 || !is_changed)
                 return r == -ESRCH ? 0 : r;
         TRY(domain_store(virDomainGetConnect(domain), doc, err));
-        return json_push(changed, json_object_new_string(virDomainGetName(domain)));
+        json_array_append(changed, json_string(virDomainGetName(domain)));
+        return 0;
 }
 
 int ceph_renew_storage(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
@@ -131,16 +131,14 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
         Login login = { json_get_string(args, "storage"), json_get_string(options, "id"),
                         .monitors = json_get_string(options, "mon_host") };
 
-        *ret = json_object_new_array();
+        *ret = json_array();
         if (r < 0 || !keyring)
                 return r;
         r = secrets_renew(connection, login.storage, keyring, login.user, err);
         if (r <= 0)
                 return r;
         login.secret = usage = secret_name_make(login.storage, login.user);
-        r = usage ? secret_store_ceph_key(connection, usage, keyring, login.user, err) : -ENOMEM;
-        if (r < 0)
-                return r;
+        r = TRY(usage ? secret_store_ceph_key(connection, usage, keyring, login.user, err) : -ENOMEM);
         n = virConnectListAllDomains(connection, &domains, VIR_CONNECT_LIST_DOMAINS_PERSISTENT);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];

@@ -7,7 +7,6 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/agent.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 /*
@@ -33,7 +32,8 @@ static int add_disk_use(virDomain *domain, json_object *o, struct storaged_error
 
         if (virDomainBlockStats(domain, "", &total, sizeof(total)) < 0)
                 return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
-        return json_add_bool01(o, "used-disks", total.rd_req > 0 || total.wr_req > 0);
+        JSON_SET(o, J_BOOL01("used-disks", total.rd_req > 0 || total.wr_req > 0));
+        return 0;
 }
 
 /* Counts what the guest has completed on one drive. A request that has paused the guest is not counted yet. */
@@ -76,9 +76,8 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
         status = domain_state_to_string(state, reason);
         is_waiting = state == VIR_DOMAIN_PAUSED &&
                      (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);
-        *ret = TEXTS("status", status);
-        if (json_add_bool01(*ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting) < 0)
-                return -ENOMEM;
+        *ret = JSON_OBJECT(J_STRING("status", status));
+        JSON_SET(*ret, J_BOOL01("arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting));
         if (json_get_bool(args, "with-disk-use", false) && state == VIR_DOMAIN_PAUSED && !is_waiting)
                 TRY(add_disk_use(domain, *ret, err));
         return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;

@@ -72,7 +72,7 @@ static json_object *find_same(const Walk *w, json_object *disk_ref)
 }
 
 /* Completes and appends a disk reference, unless it is listed already. place_describe() has filled it from `text`. */
-static int add_disk_ref(const Walk *w, const char *text, json_object *disk_ref)
+static void add_disk_ref(const Walk *w, const char *text, json_object *disk_ref)
 {
         bool is_ours = json_get(disk_ref, "volume");
         const char *role = is_ours || text[0] == '/' ? w->role : "unknown";
@@ -80,15 +80,15 @@ static int add_disk_ref(const Walk *w, const char *text, json_object *disk_ref)
         json_object *known;
 
         if (!is_ours && !guestconf_may_name_volume(text) && is_free_text)
-                return 0;
+                return;
         JSON_SET(disk_ref, J_STRING("role", role), J_STRING("key", w->key),
                  J_IF(!json_get(disk_ref, "path"), J_STRING("path", text)),
                  J_BOOL01("readonly", str_eq(role, "backing")), J_STRING("section", w->snapshot),
                  J_IF(w->snapshot, J_BOOL01("snapshot", true)));
         known = find_same(w, disk_ref);
-        if (json_add_bool01(known ?: disk_ref, w->flag, true) < 0)
-                return -ENOMEM;
-        return known ? 0 : json_push(w->disk_refs, json_object_get(disk_ref));
+        JSON_SET(known ?: disk_ref, J_BOOL01(w->flag, true));
+        if (!known)
+                json_array_append(w->disk_refs, json_object_get(disk_ref));
 }
 
 static int add_text(const Walk *w, const char *text)
@@ -101,11 +101,11 @@ static int add_text(const Walk *w, const char *text)
         else
                 TRY(strlist_split(&words, text, " \t\n,;='\""));
         for (size_t i = 0; i < words.n; i++) {
-                AUTO_JSON *disk_ref = json_object_new_object();
+                AUTO_JSON *disk_ref = json_empty_object();
 
                 if (words.items[i][0] == '/')
                         TRY(place_describe(w->places, words.items[i], disk_ref));
-                TRY(add_disk_ref(w, words.items[i], disk_ref));
+                add_disk_ref(w, words.items[i], disk_ref);
         }
         return 0;
 }
@@ -115,14 +115,15 @@ static int add_text(const Walk *w, const char *text)
  */
 static int add_source(const Walk *w, const xmlNode *source)
 {
-        AUTO_JSON *disk_ref = json_object_new_object();
+        AUTO_JSON *disk_ref = json_empty_object();
         int r = disk_xml_locate_source(w->connection, source, w->places, disk_ref);
         const char *path = json_get_string(disk_ref, "path"), *text = path ?: xml_get(source, "volume");
         const bool is_listed = path && str_eq(w->role, "disk") && !w->snapshot;
 
         if (r < 0 || !text || is_listed)
                 return r;
-        return add_disk_ref(w, text, disk_ref);
+        add_disk_ref(w, text, disk_ref);
+        return 0;
 }
 
 static bool is_disk_source(const xmlNode *node)
@@ -191,7 +192,10 @@ static int add_backup(Walk w, virDomain *domain, json_object *guest)
         AUTO(freep) char *text = virDomainBackupGetXMLDesc(domain, 0);
         AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
         xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "disks"), "disk");
-        int r = text ? json_add_string(guest, "pinned", GUEST_IN_BACKUP) : 0;
+        int r = 0;
+
+        if (text)
+                JSON_SET(guest, J_STRING("pinned", GUEST_IN_BACKUP));
 
         for (w.role = "scratch"; r >= 0 && disk; disk = xml_next(disk->next, "disk")) {
                 const xmlNode *scratch = xml_child(disk, "scratch"), *file = scratch ?: xml_child(disk, "target");
@@ -205,7 +209,7 @@ static int add_backup(Walk w, virDomain *domain, json_object *guest)
 int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
                   struct storaged_error *err)
 {
-        json_object *disks = json_get(guest, "disks"), *disk_refs = json_ensure(guest, "needs", json_object_new_array);
+        json_object *disks = json_get(guest, "disks"), *disk_refs = json_ensure(guest, "needs", json_array);
         Walk w = { virDomainGetConnect(domain), places,         disk_refs, .flag = "attached",
                    .role = "unknown",           .key = "domain" };
 

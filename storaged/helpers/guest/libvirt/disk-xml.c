@@ -85,7 +85,7 @@ char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
         char *path = NULL;
 
         if (dir)
-                (void) str_printf(&path, "%s/%s", dir, xml_get(source, "volume") ?: "");
+                path = xasprintf("%s/%s", dir, xml_get(source, "volume") ?: "");
         return path;
 }
 
@@ -167,7 +167,7 @@ int disk_xml_set_monitors(xmlNode *source, const char *monitors)
         while (xml_child(source, "host"))
                 xml_remove(xml_child(source, "host"));
         for (size_t i = 0; r >= 0 && i < hosts.n; i++)
-                r = add_host(source, hosts.items[i]) ? 0 : -ENOMEM;
+                TRY(add_host(source, hosts.items[i]) ? 0 : -ENOMEM);
         return r;
 }
 
@@ -180,7 +180,7 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
         const char *conf = json_get_string(options, "conf"), *keyring = json_get_string(options, "keyring");
         const char *volid = json_get_string(target, "to") ?: "";
         const char *user = json_get_string(options, "id") ?: "admin";
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
         xmlNode *auth, *secret;
 
         if (r < 0 || disk_xml_set_monitors(source, json_get_string(options, "mon_host")) < 0)
@@ -194,7 +194,7 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
                 return 0;
         auth = xml_add(source, "auth");
         secret = xml_add(auth, "secret");
-        usage = storage ? secret_name_make(storage, user) : NULL;
+        usage = secret_name_make(storage, user);
         alloc_check(usage);
         if (!xml_set(auth, "username", user) || !xml_set(secret, "type", "ceph") || !xml_set(secret, "usage", usage))
                 return -ENOMEM;

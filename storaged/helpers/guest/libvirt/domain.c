@@ -11,7 +11,6 @@
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
 #include "wire/guest.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -107,7 +106,7 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
         const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
         const char *seen = xml_get(get_slice(node), "size");
         AUTO(freep) char *serial = (char *) xmlNodeGetContent(xml_child(node, "serial"));
-        json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
+        json_object *copy = mirror ? json_ensure(disk, "mirror", json_empty_object) : NULL;
 
         JSON_SET(disk, J_STRING("key", xml_get(xml_child(node, "target"), "dev") ?: ""),
                  J_STRING("format", xml_get(driver, "type")), J_TEXT("serial", serial),
@@ -121,9 +120,11 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
                  J_BOOL01("shareable", xml_child(node, "shareable")),
                  J_BOOL01("cdrom", str_eq(xml_get(node, "device"), "cdrom")),
                  J_STRING("pinned", why_disk_is_pinned(node, is_live)));
-        if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
-                       disk_xml_locate(connection, mirror, places, copy) < 0))
-                return -ENOMEM;
+        if (mirror) {
+                JSON_SET(copy, J_STRING("ready", xml_get(mirror, "ready")));
+                if (disk_xml_locate(connection, mirror, places, copy) < 0)
+                        return -ENOMEM;
+        }
         return disk_xml_locate(connection, node, places, disk);
 }
 
@@ -132,13 +133,11 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
         bool is_live = str_eq(flag, "attached");
 
         DISK_EACH (node, doc) {
-                AUTO_JSON *disk = json_object_new_object();
-                int r = describe_disk(connection, node, is_live, places, disk);
+                AUTO_JSON *disk = json_empty_object();
+                TRY(describe_disk(connection, node, is_live, places, disk));
                 const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
                 json_object *known = json_find_row(disks, by, name);
 
-                if (r < 0)
-                        return r;
                 if (known && !json_get(known, "pinned"))
                         JSON_SET(known,
                                  J_STRING("pinned", is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned")));
@@ -147,7 +146,7 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
                 if (name)
                         JSON_SET(known ?: disk, J_BOOL01(flag, true));
                 if (name && !known)
-                        TRY(json_push(disks, TAKE(disk)));
+                        json_array_append(disks, TAKE(disk));
         }
         return 0;
 }
@@ -163,20 +162,20 @@ static int add_saved_disks(virDomain *domain, json_object *places, json_object *
         return domain_add_disks(virDomainGetConnect(domain), doc, "configured", places, disks);
 }
 
-static int add_errors(virDomain *domain, json_object *disks)
+static void add_errors(virDomain *domain, json_object *disks)
 {
         virDomainDiskError errors[GUESTCONF_DISKS_MAX];
-        int n = virDomainGetDiskErrors(domain, errors, GUESTCONF_DISKS_MAX, 0), r = 0;
+        int n = virDomainGetDiskErrors(domain, errors, GUESTCONF_DISKS_MAX, 0);
 
         for (int i = 0; i < n; i++) {
                 json_object *disk = json_find_row(disks, "key", errors[i].disk);
 
-                if (r >= 0 && disk)
-                        r = json_add_string(disk, "io-status",
-                                            errors[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE ? "nospace" : "failed");
+                if (disk)
+                        JSON_SET(disk,
+                                 J_STRING("io-status",
+                                          errors[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE ? "nospace" : "failed"));
                 free(errors[i].disk);
         }
-        return r;
 }
 
 /*
@@ -186,12 +185,10 @@ static int add_errors(virDomain *domain, json_object *disks)
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
-        AUTO_JSON *request = json_with(TEXTS("execute", command), "arguments", args);
+        AUTO_JSON *request = JSON_OBJECT(J_STRING("execute", command), J_VALUE("arguments", args));
         AUTO(freep) char *text = NULL;
         AUTO_JSON *answer = NULL;
 
-        if (!request)
-                return -ENOMEM;
         if (virDomainQemuMonitorCommand(domain, json_text(request), &text, 0) < 0)
                 return domain_fail(ACTION_MSG(TO_USE_MONITOR, "use its monitor"), err);
         if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
@@ -205,8 +202,7 @@ int domain_run_qmp(virDomain *domain, const char *command, json_object *args, js
 
 int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err)
 {
-        return domain_run_qmp(domain, "query-named-block-nodes",
-                              json_with(json_object_new_object(), "flat", json_object_new_boolean(true)), ret, err);
+        return domain_run_qmp(domain, "query-named-block-nodes", JSON_OBJECT(J_BOOLEAN("flat", true)), ret, err);
 }
 
 int domain_flush(virDomain *domain, struct storaged_error *err)
@@ -220,7 +216,8 @@ int domain_flush(virDomain *domain, struct storaged_error *err)
                 if (r < 0 || !str_eq(json_get_string(node, "drv"), "qcow2") || json_get_bool(node, "ro", false))
                         continue;
                 (void) snprintf(command, sizeof(command), "qemu-io %s flush", json_get_string(node, "node-name") ?: "");
-                r = domain_run_qmp(domain, "human-monitor-command", TEXTS("command-line", command), NULL, err);
+                r = domain_run_qmp(domain, "human-monitor-command", JSON_OBJECT(J_STRING("command-line", command)),
+                                   NULL, err);
         }
         return r;
 }
@@ -234,7 +231,7 @@ int domain_resume(virDomain *domain, struct storaged_error *err)
         virDomainDiskError first = { 0 };
         int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0
                         ? 0
-                        : domain_run_qmp(domain, "stop", json_object_new_object(), NULL, err);
+                        : domain_run_qmp(domain, "stop", json_empty_object(), NULL, err);
 
         free(first.disk);
         if (r < 0)
@@ -254,8 +251,8 @@ const char *domain_state_to_string(int state, int reason)
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *live = NULL, *stored = NULL;
-        AUTO_JSON *guest = json_object_new_object();
-        json_object *disks = json_ensure(guest, "disks", json_object_new_array);
+        AUTO_JSON *guest = json_empty_object();
+        json_object *disks = json_ensure(guest, "disks", json_array);
         int state, reason, is_persistent = virDomainIsPersistent(domain);
         char uuid[VIR_UUID_STRING_BUFLEN];
         bool is_running;
@@ -279,8 +276,8 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         if (!is_running && str_eq(json_get_string(guest, "pinned"), GUEST_SAVED) &&
             add_saved_disks(domain, places, disks) < 0)
                 return -ENOMEM;
-        if (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0)
-                return -ENOMEM;
+        if (str_eq(json_get_string(guest, "state"), "io-error"))
+                add_errors(domain, disks);
         TRY(disk_refs_add(domain, is_running ? live : NULL, stored, places, guest, err));
         *ret = TAKE(guest);
         return 0;
@@ -292,7 +289,7 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
  */
 static int is_old_file(json_object *places, const char *path, json_object *pair, bool *is_found)
 {
-        AUTO_JSON *file = json_object_new_object();
+        AUTO_JSON *file = json_empty_object();
         int r = path ? place_describe(places, path, file) : 0;
         bool is_old = guestconf_disk_is(file, json_get_string(pair, "from"));
 
@@ -310,7 +307,7 @@ static int switch_nvram(virConnect *connection, xmlNode *nvram, json_object *pla
 {
         const xmlChar *path = BAD_CAST json_get_string(pair, "path");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
-        AUTO_JSON *source = json_object_new_object();
+        AUTO_JSON *source = json_empty_object();
 
         if (TRY(is_old_file(places, xml_get(nvram, "template"), pair, is_found)) > 0)
                 alloc_check(xmlSetProp(nvram, BAD_CAST "template", path));
@@ -332,7 +329,7 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
         if (nvram && switch_nvram(connection, nvram, places, pair, &is_found) < 0)
                 return -ENOMEM;
         DISK_EACH (node, doc) {
-                AUTO_JSON *disk = json_object_new_object();
+                AUTO_JSON *disk = json_empty_object();
                 bool is_new;
 
                 TRY(disk_xml_locate(connection, node, places, disk));

@@ -57,22 +57,23 @@ static int rewrite_disk(xmlNode *disk, json_object *args, json_object *answer)
 {
         int r = replace_link(disk);
 
-        if (r < 0 || (r > 0 && json_add_bool01(answer, "has-links", true) < 0))
+        if (r < 0)
                 return -ENOMEM;
+        if (r > 0)
+                JSON_SET(answer, J_BOOL01("has-links", true));
         if (json_get(json_get(args, "flatten"), get_target(disk))) {
                 xml_remove(xml_child(disk, "backingStore"));
                 return 1;
         }
-        if (has_last_layer(disk) &&
-            json_add_bool01(json_ensure(answer, "closed", json_object_new_object), get_target(disk), true) < 0)
-                return -ENOMEM;
+        if (has_last_layer(disk))
+                JSON_SET(json_ensure(answer, "closed", json_empty_object), J_BOOL01(get_target(disk), true));
         return r;
 }
 
 int event_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error unprotected = STORAGED_ERROR_INIT;
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *xml = NULL;
         bool is_changed = false;

@@ -20,7 +20,6 @@
 #include "helpers/guest/libvirt/scratch.h"
 #include "wire/domain-xml.h"
 #include "wire/guest.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -123,7 +122,7 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         pattern = xasprintf("%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
         if (glob(pattern, 0, NULL, &states) == 0) {
                 TRY(add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1));
-                TRY(json_add_string(*x->ret, "tpm", states.gl_pathv[0]));
+                JSON_SET(*x->ret, J_STRING("tpm", states.gl_pathv[0]));
         }
         if (!nvram)
                 return 0;
@@ -139,7 +138,7 @@ static int add_disk(const Export *x, xmlNode *disk)
         AUTO(freep) char *path = xasprintf("%s/%s-%s.qcow2", x->directory, target, x->stamp);
         AUTO_JSON *copy = JSON_OBJECT(J_STRING("path", path), J_STRING("format", "qcow2"));
 
-        TRY(json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target));
+        TRY(json_push_unique(json_ensure(*x->ret, "disks", json_array), target));
         TRY(export_check_disk(x->domain, disk, x->err));
         TRY(disk_xml_set_source(NULL, disk, copy, x->err));
         return add_file(x, strrchr(path, '/') + 1, "", 0);
@@ -185,7 +184,7 @@ static int op_prepare(const Export *x)
                 return error_set(x->err, -ENOTEMPTY,
                                  MSG(NOT_EMPTY_CHOOSE_NEW_DIRECTORY, "%s is not empty: choose a new directory"),
                                  x->directory);
-        *x->ret = TEXTS("stamp", x->stamp);
+        *x->ret = JSON_OBJECT(J_STRING("stamp", x->stamp));
         r = create_files(x);
         if (r < 0 && r != -EEXIST) /* with -EEXIST, the files belong to another export */
                 (void) op_discard(x);
@@ -194,7 +193,7 @@ static int op_prepare(const Export *x)
 
 static bool publish(int dir, const char *partial)
 {
-        AUTO(freep) char *name = strndup(partial, strlen(partial) - strlen(PARTIAL));
+        AUTO(freep) char *name = xstrndup(partial, strlen(partial) - strlen(PARTIAL));
         AUTO(closep) int fd = openat(dir, partial, O_RDONLY | O_CLOEXEC);
 
         return name && fd >= 0 && fsync(fd) == 0 && renameat(dir, partial, dir, name) == 0 &&
@@ -205,8 +204,9 @@ static bool publish(int dir, const char *partial)
 static void grant_file(const Export *x, const char *name)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(freep) char *path = NULL, *disk = strndup(name, strcspn(name, "-"));
-        AUTO_JSON *args = str_printf(&path, "%s/%s", x->directory, name) < 0 ? NULL : TEXTS("path", path, "disk", disk);
+        AUTO(freep) char *path = NULL, *disk = xstrndup(name, strcspn(name, "-"));
+        path = xasprintf("%s/%s", x->directory, name);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", path), J_STRING("disk", disk));
 
         (void) grant_disk(x->domain, x->root, args, &ignored);
 }
@@ -268,7 +268,8 @@ static int name_socket(const Export *x, char **ret)
                         newest = i;
                 }
         }
-        return str_printf(ret, "%s/nbd", found.gl_pathv[newest]);
+        *ret = xasprintf("%s/nbd", found.gl_pathv[newest]);
+        return 0;
 }
 
 static int op_begin(const Export *x)
@@ -291,7 +292,7 @@ static int op_begin(const Export *x)
                     : 0;
         if (json_get(x->args, "frozen") && agent_thaw(x->domain, FREEZE_CERTAIN, x->err) < 0)
                 r = x->err->code;
-        *x->ret = TEXTS("socket", socket);
+        *x->ret = JSON_OBJECT(J_STRING("socket", socket));
         return r;
 }
 

@@ -10,7 +10,6 @@
 #include <sys/stat.h>
 
 #include "base/message.h"
-#include "base/try.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "host/guest-process.h"
@@ -39,19 +38,19 @@ static bool is_free(virDomain *domain)
  * Makes a disk's snapshots read-only, and adds its error policy and format to `row`. This runs once for each disk,
  * because a hot-plugged disk has not passed through storaged's libvirt hook.
  */
-static int admit_disk(virDomain *domain, const char *slot, json_object *row)
+static void admit_disk(virDomain *domain, const char *slot, json_object *row)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
 
         if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
-                return 0; /* storaged repeats the query later */
+                return; /* storaged repeats the query later */
         DISK_EACH (disk, doc)
                 if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0) {
-                        TRY(json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk)));
-                        return json_add_bool01(row, "raw", str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"));
+                        JSON_SET(row, J_BOOL01("never-pauses", disk_xml_never_pauses(disk)));
+                        JSON_SET(row, J_BOOL01("raw", str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw")));
+                        return;
                 }
-        return 0;
 }
 
 static uint64_t get_number(const virDomainStatsRecord *stats, unsigned i, const char *key)
@@ -111,7 +110,7 @@ static bool is_backing(virDomain *domain, const char *path)
         return false;
 }
 
-static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object *disks, json_object *rows)
+static void add_drive(const virDomainStatsRecord *stats, unsigned i, json_object *disks, json_object *rows)
 {
         const virTypedParameter *name = get_field(stats, i, "name"), *path = get_field(stats, i, "path");
         const virTypedParameter *end = get_field(stats, i, "allocation");
@@ -121,23 +120,22 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
         json_object *row;
 
         if (!name || !path || !end)
-                return 0;
+                return;
         if (!str_skip(path->value.s, "/dev/") || !guest_process_name_device(path->value.s, device) ||
             !json_get(disks, device))
-                return 0;
+                return;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
         above = measure_overlays(stats, i, name->value.s);
         if (above > 0 && !is_backing(stats->dom, path->value.s))
-                return 0;
-        row = json_ensure(rows, device, json_object_new_object);
+                return;
+        row = json_ensure(rows, device, json_empty_object);
         needs_threshold = threshold > 0 && above == 0;
         if (needs_threshold && is_free(stats->dom) &&
             virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0)
-                TRY(json_add_string(row, "alert", name->value.s));
-        if (json_get_bool(json_get(disks, device), "policy", false) && admit_disk(stats->dom, name->value.s, row) < 0)
-                return -ENOMEM;
-        TRY(json_add_uint(row, "end", end->value.ul));
-        return json_add_uint(row, "above", above);
+                JSON_SET(row, J_STRING("alert", name->value.s));
+        if (json_get_bool(json_get(disks, device), "policy", false))
+                admit_disk(stats->dom, name->value.s, row);
+        JSON_SET(row, J_UINT("end", end->value.ul), J_UINT("above", above));
 }
 
 /* Translates libvirt's state of an active domain into QEMU's name for that state. */
@@ -153,11 +151,11 @@ static const char *name_state(int state, int reason)
 int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, struct storaged_error *err)
 {
         AUTO(virDomainStatsRecordListFreep) virDomainStatsRecord **stats = NULL;
-        AUTO_JSON *answer = json_object_new_object();
-        json_object *rows = json_ensure(answer, "disks", json_object_new_object);
+        AUTO_JSON *answer = json_empty_object();
+        json_object *rows = json_ensure(answer, "disks", json_empty_object);
         virDomain *domains[] = { domain, NULL };
         const unsigned flags = VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT | VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING;
-        int state, reason, r;
+        int state, reason;
         unsigned n = 0;
 
         if (virDomainGetState(domain, &state, &reason, 0) < 0)
@@ -167,12 +165,11 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
         if (virDomainListGetStats(domains, VIR_DOMAIN_STATS_BLOCK, &stats, flags) < 1)
                 return domain_fail(ACTION_MSG(TO_READ_STATISTICS_DISKS, "read the statistics of its disks"), err);
         (void) virTypedParamsGetUInt(stats[0]->params, stats[0]->nparams, "block.count", &n);
-        r = json_add_string(answer, "state", name_state(state, reason));
-        for (unsigned i = 0; r >= 0 && i < n; i++)
-                r = add_drive(stats[0], i, disks, rows);
-        if (r >= 0)
-                *ret = TAKE(answer);
-        return r;
+        JSON_SET(answer, J_STRING("state", name_state(state, reason)));
+        for (unsigned i = 0; i < n; i++)
+                add_drive(stats[0], i, disks, rows);
+        *ret = TAKE(answer);
+        return 0;
 }
 
 /* --- listening for libvirt's write threshold and I/O error events */
@@ -223,7 +220,7 @@ static bool start_listening(virConnect *(*connect)(const char *root), const char
 int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char *root, json_object **ret,
                            struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         bool is_over = false;
         int timer;
 
@@ -232,7 +229,7 @@ int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char 
         timer = virEventAddTimeout(FILL_LISTEN_MS, on_timeout, &is_over, NULL);
         if (timer < 0)
                 return domain_fail(ACTION_MSG(TO_SET_TIMER, "set a timer"), err);
-        events = json_ensure(answer, "events", json_object_new_array);
+        events = json_ensure(answer, "events", json_array);
         while (!is_over && json_count_rows(events) == 0)
                 if (virEventRunDefaultImpl() < 0)
                         break;

@@ -23,7 +23,7 @@
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "wire/guest.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
 #include "wire/traits.h"
@@ -82,7 +82,7 @@ static bool is_shared(const char *path)
 }
 
 /* Finds the file with the UEFI variables. With firmware='efi', libvirt may name the file only while the guest runs. */
-static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
+static void locate_nvram(const char *root, const xmlNode *domain, char **ret)
 {
         const xmlNode *os = xml_child(domain, "os"), *nvram = xml_child(os, "nvram"),
                       *source = xml_child(nvram, "source");
@@ -92,23 +92,26 @@ static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
         const char *path = given ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
 
         if (str_eq(xml_get(xml_child(os, "loader"), "stateless"), "yes"))
-                return 0;
+                return;
         if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name)
-                return 0;
-        if (!source && !*path)
-                return str_printf(ret, "%s" NVRAM_DIRECTORY "%s_VARS.fd", root, name);
-        return file ? str_printf(ret, "%s%s", root, path) : 0;
+                return;
+        if (!source && !*path) {
+                *ret = xasprintf("%s" NVRAM_DIRECTORY "%s_VARS.fd", root, name);
+                return;
+        }
+        if (file)
+                *ret = xasprintf("%s%s", root, path);
 }
 
-static int locate_tpm(const char *root, const xmlNode *domain, char **ret)
+static void locate_tpm(const char *root, const xmlNode *domain, char **ret)
 {
         const xmlNode *backend = xml_child(xml_child(xml_child(domain, "devices"), "tpm"), "backend");
         AUTO(freep) char *uuid = (char *) xmlNodeGetContent(xml_child(domain, "uuid"));
 
         if (!str_eq(xml_get(backend, "type"), "emulator") || xml_child(backend, "source") || !uuid)
-                return 0;
-        return str_printf(ret, "%s" TPM_DIRECTORY "%s/%s-00.permall", root, uuid,
-                          str_eq(xml_get(backend, "version"), "1.2") ? "tpm1.2/tpm" : "tpm2/tpm2");
+                return;
+        *ret = xasprintf("%s" TPM_DIRECTORY "%s/%s-00.permall", root, uuid,
+                         str_eq(xml_get(backend, "version"), "1.2") ? "tpm1.2/tpm" : "tpm2/tpm2");
 }
 
 static int locate(const char *root, json_object *args, Files *ret, struct storaged_error *err)
@@ -116,8 +119,8 @@ static int locate(const char *root, json_object *args, Files *ret, struct storag
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
 
         TRY(domain_parse(json_get_string(args, "xml") ?: "", &doc, err));
-        TRY(locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]));
-        TRY(locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]));
+        locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]);
+        locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]);
         for (size_t i = 0; i < KIND_MAX; i++) {
                 AUTO(freep) char *path = TAKE(ret->paths[i]);
                 char *real;
@@ -144,7 +147,7 @@ static int pack(const char *path, char **ret)
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(files_deinit) Files files = { 0 };
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         int r = locate(root, args, &files, err);
 
         for (size_t i = 0; r >= 0 && i < KIND_MAX; i++) {
@@ -158,8 +161,8 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
                         return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), files.paths[i], strerror(-r));
                 if (before && json_get_bool(args, "may-reset", false))
                         before = "";
-                TRY(json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i], text ?: before));
-                r = json_push_unique(json_ensure(answer, "paths", json_object_new_array), files.paths[i]);
+                JSON_SET(json_ensure(answer, "firmware", json_empty_object), J_STRING(kinds[i], text ?: before));
+                r = json_push_unique(json_ensure(answer, "paths", json_array), files.paths[i]);
         }
         *ret = TAKE(answer);
         return r;
@@ -171,7 +174,7 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
  */
 static int store(const char *path, const char *data, size_t len)
 {
-        AUTO(freep) char *copy = strdup(path);
+        AUTO(freep) char *copy = xstrdup(path);
         const char *directory = copy ? dirname(copy) : NULL;
         mode_t mask = umask(0);
         int r = directory ? fs_mkdir_p(directory, 0711) : -ENOMEM;
@@ -179,7 +182,7 @@ static int store(const char *path, const char *data, size_t len)
 
         (void) umask(mask);
         if (r >= 0)
-                r = fs_write_atomic(path, data, len, 0600);
+                r = TRY(fs_write_atomic(path, data, len, 0600));
         return r >= 0 && (stat(directory, &st) < 0 || chown(path, st.st_uid, st.st_gid) < 0) ? -errno : r;
 }
 
@@ -207,9 +210,9 @@ static int unpack(const char *path, const char *text, bool replaces)
 int firmware_write(const char *root, json_object *args, struct storaged_error *err)
 {
         AUTO(files_deinit) Files files = { 0 };
-        int r = locate(root, args, &files, err);
+        int r = TRY(locate(root, args, &files, err));
 
-        for (size_t i = 0; r >= 0 && i < KIND_MAX; i++) {
+        for (size_t i = 0; i < KIND_MAX; i++) {
                 const char *text = json_get_string(json_get(args, "firmware"), kinds[i]);
 
                 r = files.paths[i] && text ? unpack(files.paths[i], text, json_get_bool(args, "replace", false)) : 0;
@@ -239,7 +242,7 @@ int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, 
         r = store(to, data, len);
         if (r < 0)
                 return error_set(err, r, MSG(CANNOT_WRITE, "can't write %s: %s"), to, strerror(-r));
-        return (*ret = TEXTS("path", to + strlen(root))) ? 0 : -ENOMEM;
+        return (*ret = JSON_OBJECT(J_STRING("path", to + strlen(root)))) ? 0 : -ENOMEM;
 }
 
 /* --- backups, which take the files wherever they are */
@@ -251,8 +254,8 @@ static int locate_for_backup(const char *root, const xmlNode *domain, Files *ret
         const xmlNode *backend = xml_child(xml_child(xml_child(domain, "devices"), "tpm"), "backend");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
 
-        TRY(locate_nvram(root, domain, &ret->paths[KIND_NVRAM]));
-        TRY(locate_tpm(root, domain, &ret->paths[KIND_TPM]));
+        locate_nvram(root, domain, &ret->paths[KIND_NVRAM]);
+        locate_tpm(root, domain, &ret->paths[KIND_TPM]);
         if (nvram && !ret->paths[KIND_NVRAM])
                 ret->paths[KIND_NVRAM] = xstrdup(source ? xml_get(source, "file") : text);
         if (nvram && (!ret->paths[KIND_NVRAM] || path_is_device(ret->paths[KIND_NVRAM])))
@@ -282,7 +285,7 @@ int firmware_save(const char *root, const xmlNode *domain, json_object *files, s
                         continue;
                 if (r < 0)
                         return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), found.paths[i], strerror(-r));
-                TRY(json_add_string(files, kinds[i], text));
+                JSON_SET(files, J_STRING(kinds[i], text));
         }
         return 0;
 }

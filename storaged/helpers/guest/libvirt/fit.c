@@ -51,7 +51,7 @@ static Machine machine_of(const xmlNode *root)
 {
         const xmlNode *os = xml_child(xml_child(root, "os"), "type");
 
-        return (Machine) { get_text(xml_child(root, "devices"), "emulator"), strdup(xml_get(root, "type") ?: ""),
+        return (Machine) { get_text(xml_child(root, "devices"), "emulator"), xstrdup(xml_get(root, "type") ?: ""),
                            xml_get(os, "arch"), xml_get(os, "machine") };
 }
 
@@ -63,7 +63,8 @@ static int add_element(json_object *o, const char *key, xmlNode *node)
 
         if (!buffer || xmlNodeDump(buffer, node->doc, node, 0, 0) < 0)
                 return -ENOMEM;
-        return json_add_string(o, key, (const char *) xmlBufferContent(buffer));
+        JSON_SET(o, J_STRING(key, (const char *) xmlBufferContent(buffer)));
+        return 0;
 }
 
 /* Adds the host's processor model as "cpu". A guest that was given the host's processor may use all of its features. */
@@ -99,20 +100,21 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 
         if (r < 0)
                 return r;
-        r = secrets_follow_definition(domain, doc, err);
-        if (r < 0)
-                return r;
+        r = TRY(secrets_follow_definition(domain, doc, err));
         if (r > 0) {
                 free(text);
                 text = xml_to_text(doc);
         }
-        *ret = json_object_new_object();
-        r = text ? json_add_string(*ret, "xml", text) : -ENOMEM;
-        if (r < 0 || !xml_get(root, "id"))
-                return r;
-        r = json_add_uint(*ret, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
-        if (r < 0 || !cpu)
-                return r;
+        *ret = json_empty_object();
+        if (text)
+                JSON_SET(*ret, J_STRING("xml", text));
+        else
+                return -ENOMEM;
+        if (!xml_get(root, "id"))
+                return 0;
+        JSON_SET(*ret, J_UINT("memory", strtoull(kib ?: "0", NULL, 10) * 1024));
+        if (!cpu)
+                return 0;
         if (str_eq(xml_get(cpu, "mode"), "host-passthrough") || str_eq(xml_get(cpu, "mode"), "maximum"))
                 return add_host_cpu(virDomainGetConnect(domain), root, *ret, err);
         return xml_child(cpu, "model") ? add_element(*ret, "cpu", cpu) : 0;
@@ -139,10 +141,8 @@ static int check_names(virConnect *connection, const xmlNode *root, struct stora
 {
         AUTO(freep) char *name = get_text(root, "name");
         AUTO(virDomainFreep) virDomain *by_name = virDomainLookupByName(connection, name);
-        int r = check_uuid(connection, root, err);
+        int r = TRY(check_uuid(connection, root, err));
 
-        if (r < 0)
-                return r;
         if (by_name && r == 0)
                 return error_set(err, -EEXIST,
                                  MSG(ANOTHER_GUEST_SAME_NAME, "another guest has the same name: rename one of them"));
@@ -284,14 +284,14 @@ static int check_huge_pages(const xmlNode *root, json_object *needs, struct stor
  * Adds a warning to `answer` if this node lacks ordinary memory for the guest. That is not an error, because the guest
  * may never touch most of its memory.
  */
-static int warn_of_memory(const xmlNode *root, json_object *needs, json_object *answer)
+static void warn_of_memory(const xmlNode *root, json_object *needs, json_object *answer)
 {
         const unsigned long long available = procfs_get_memory("MemAvailable:");
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (find_huge_pages(root) || available == 0 || check_memory(needs, available, &why) >= 0)
-                return 0;
-        return json_push(json_ensure(answer, "warnings", json_object_new_array), json_object_new_string(why.text));
+                return;
+        json_array_append(json_ensure(answer, "warnings", json_array), json_string(why.text));
 }
 
 int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err)
@@ -305,8 +305,9 @@ int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_er
                 return domain_fail(ACTION_MSG(TO_DESCRIBE_HOST, "describe the host"), err);
         if (!label)
                 return 0;
-        TRY(json_add_uint(o, "uid", strtoul(label + 2, &end, 10)));
-        return json_add_uint(o, "gid", strtoul(end + 1, NULL, 10));
+        JSON_SET(o, J_UINT("uid", strtoul(label + 2, &end, 10)));
+        JSON_SET(o, J_UINT("gid", strtoul(end + 1, NULL, 10)));
+        return 0;
 }
 
 static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, const char *keyrings,
@@ -332,9 +333,8 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         TRY(check_names(connection, xmlDocGetRootElement(doc), err));
         TRY(check_host(connection, doc, needs, json_get_string(args, "keyrings"), err));
         TRY(definition_check(connection, json_get_string(args, "definition") ?: "", err));
-        *ret = json_object_new_object();
-        if (warn_of_memory(xmlDocGetRootElement(doc), needs, *ret) < 0)
-                return -ENOMEM;
+        *ret = json_empty_object();
+        warn_of_memory(xmlDocGetRootElement(doc), needs, *ret);
         (void) virConnectGetLibVersion(connection, &version);
         JSON_SET(*ret, J_UINT("libvirt", version));
         return fit_add_qemu_user(connection, *ret, err);
@@ -529,7 +529,7 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
             !str_eq(xml_get(cpu, "check"), "none"))
                 TRY(add_element(args, "cpu", cpu));
         if (!h.runs_guest && find_huge_pages(domain))
-                TRY(json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024));
+                JSON_SET(args, J_UINT("memory", strtoull(kib ?: "0", NULL, 10) * 1024));
         TRY(check_uuid(connection, domain, err));
         TRY(check_host(connection, doc, args, json_get_string(args, "keyrings"), err));
         TRY(check_pins(domain, err));

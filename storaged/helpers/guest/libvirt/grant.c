@@ -5,12 +5,14 @@
 #include <pwd.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/fit.h"
+#include "wire/json-literal.h"
 
 #define CONF_MAX (1u << 20)
 
@@ -34,8 +36,8 @@ static bool has_dynamic_ownership(const char *root)
         AUTO(freep) char *path = NULL, *text = NULL;
         char value = '1';
 
-        if (str_printf(&path, "%s/etc/libvirt/qemu.conf", root) >= 0)
-                (void) fs_read_file(path, CONF_MAX, &text, NULL); /* the file is optional */
+        path = xasprintf("%s/etc/libvirt/qemu.conf", root);
+        (void) fs_read_file(path, CONF_MAX, &text, NULL); /* the file is optional */
         for (char *rest = text; rest;)
                 if (sscanf(strsep(&rest, "\n"), " dynamic_ownership = %c", &value) == 1)
                         break;
@@ -52,7 +54,7 @@ static bool is_relabelled(const char *root, const xmlNode *domain, const xmlNode
 static int find_user(virConnect *connection, const xmlNode *domain, User *ret, struct storaged_error *err)
 {
         AUTO(freep) char *label = (char *) xmlNodeGetContent(xml_child(find_label(domain), "label"));
-        AUTO_JSON *host = json_object_new_object();
+        AUTO_JSON *host = json_empty_object();
         char *group_name = label;
         const char *user_name = strsep(&group_name, ":");
         int r;

@@ -6,7 +6,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/definition.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
 
@@ -28,7 +28,7 @@ int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *e
                 if (r < 0)
                         continue;
                 xml = virDomainCheckpointGetXMLDesc(checkpoint, VIR_DOMAIN_CHECKPOINT_XML_NO_DOMAIN);
-                r = xml ? json_push_unique(json_ensure(o, "checkpoints", json_object_new_array), xml)
+                r = xml ? json_push_unique(json_ensure(o, "checkpoints", json_array), xml)
                         : domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err);
         }
         return r;
@@ -39,15 +39,16 @@ static int forget_checkpoints(virDomain *domain, struct storaged_error *err)
         const unsigned flags = VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY | VIR_DOMAIN_CHECKPOINT_DELETE_CHILDREN;
         AUTO(freep) virDomainCheckpoint **roots = NULL;
         int n = virDomainListAllCheckpoints(domain, &roots, VIR_DOMAIN_CHECKPOINT_LIST_ROOTS);
-        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err) : 0;
 
+        if (n < 0)
+                TRY(domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err));
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *root = roots[i];
 
-                if (r >= 0 && virDomainCheckpointDelete(root, flags) < 0)
-                        r = domain_fail(ACTION_MSG(TO_STORE_CHECKPOINTS, "store the checkpoints"), err);
+                if (virDomainCheckpointDelete(root, flags) < 0)
+                        TRY(domain_fail(ACTION_MSG(TO_STORE_CHECKPOINTS, "store the checkpoints"), err));
         }
-        return r;
+        return 0;
 }
 
 int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err)
@@ -131,8 +132,8 @@ static void drop_broken_bitmaps(virDomain *domain)
                 JSON_EACH (bitmap, json_get(node, "dirty-bitmaps"))
                         if (json_get_bool(bitmap, "inconsistent", false))
                                 (void) domain_run_qmp(domain, "block-dirty-bitmap-remove",
-                                                      TEXTS("node", json_get_string(node, "node-name"), "name",
-                                                            json_get_string(bitmap, "name")),
+                                                      JSON_OBJECT(J_STRING("node", json_get_string(node, "node-name")),
+                                                                  J_STRING("name", json_get_string(bitmap, "name"))),
                                                       NULL, &ignored);
 }
 
@@ -151,8 +152,10 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
         AUTO(freep) virDomainCheckpoint **all = NULL;
         int n, n_deleted = 0, r;
 
-        if (is_occupied(domain))
-                return json_add_bool01(o, "later", true);
+        if (is_occupied(domain)) {
+                JSON_SET(o, J_BOOL01("later", true));
+                return 0;
+        }
         n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
         r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_CHECKPOINTS, "list the checkpoints"), err) : 0;
         for (int i = 0; i < n; i++) {
@@ -167,7 +170,8 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
                 drop_broken_bitmaps(domain);
         if (r < 0)
                 return r;
-        return json_add_int(o, "deleted", n_deleted);
+        JSON_SET(o, J_INT("deleted", n_deleted));
+        return 0;
 }
 
 /* --- reading and replacing libvirt's snapshot records */
@@ -184,7 +188,8 @@ static int pack_snapshots(json_object *o)
         if (strlen(text) <= PLAIN_MAX)
                 return 0;
         TRY(packed_encode(text, strlen(text), &packed));
-        return json_add_string(o, "packed", packed);
+        JSON_SET(o, J_STRING("packed", packed));
+        return 0;
 }
 
 static int unpack_snapshots(json_object *o, json_object **ret, struct storaged_error *err)
@@ -213,10 +218,10 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
                 if (r < 0)
                         continue;
                 xml = virDomainSnapshotGetXMLDesc(snapshot, VIR_DOMAIN_SNAPSHOT_XML_SECURE);
-                r = xml ? json_push_unique(json_ensure(o, "snapshots", json_object_new_array), xml)
+                r = xml ? json_push_unique(json_ensure(o, "snapshots", json_array), xml)
                         : domain_fail(ACTION_MSG(TO_READ_SNAPSHOT, "read a snapshot"), err);
                 if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
-                        r = json_add_int(o, "current", i);
+                        JSON_SET(o, J_INT("current", i));
         }
         if (r < 0)
                 return r;
@@ -228,15 +233,16 @@ static int forget_snapshots(virDomain *domain, struct storaged_error *err)
         const unsigned flags = VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY | VIR_DOMAIN_SNAPSHOT_DELETE_CHILDREN;
         AUTO(freep) virDomainSnapshot **roots = NULL;
         int n = virDomainListAllSnapshots(domain, &roots, VIR_DOMAIN_SNAPSHOT_LIST_ROOTS);
-        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err) : 0;
 
+        if (n < 0)
+                TRY(domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err));
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainSnapshotFreep) virDomainSnapshot *root = roots[i];
 
-                if (r >= 0 && virDomainSnapshotDelete(root, flags) < 0)
-                        r = domain_fail("store the snapshots", err);
+                if (virDomainSnapshotDelete(root, flags) < 0)
+                        TRY(domain_fail("store the snapshots", err));
         }
-        return r;
+        return 0;
 }
 
 static int redefine_snapshot(virDomain *domain, const char *xml, bool is_current, struct storaged_error *err)

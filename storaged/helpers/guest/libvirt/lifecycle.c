@@ -13,7 +13,6 @@
 #include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 
 #define RESERVE_STEP (16 << 10)
@@ -190,11 +189,9 @@ static int set_overlays(virDomain *domain, json_object *tops, struct storaged_er
 static int make_optional(virDomain *domain, json_object *slots, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err));
         bool has_changed = false;
 
-        if (r < 0)
-                return r;
         DISK_EACH (disk, doc) {
                 xmlNode *source = xml_child(disk, "source");
                 const char *action =
@@ -281,12 +278,12 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
         if (str_eq(op, "get-checkpoints")) {
                 if (r < 0)
                         return r;
-                return checkpoints_read(domain, *ret = json_object_new_object(), err);
+                return checkpoints_read(domain, *ret = json_empty_object(), err);
         }
         if (str_eq(op, "prune-checkpoints")) {
                 if (r < 0)
                         return r;
-                return checkpoints_prune(domain, json_get(args, "quick"), *ret = json_object_new_object(), err);
+                return checkpoints_prune(domain, json_get(args, "quick"), *ret = json_empty_object(), err);
         }
         if (str_eq(op, "set-checkpoints")) {
                 if (r < 0)

@@ -96,32 +96,30 @@ static int op_copy(const Call *c, struct storaged_error *err)
         AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0), *live = NULL;
         AUTO(freep) char *text = NULL;
         virDomainBlockInfo info;
-        int r = doc ? 0 : -ENOMEM;
 
+        alloc_check(doc);
         /*
          * Compare the sizes, because QEMU needs a target of exactly the disk's size, but a storage may have rounded the
          * size up.
          */
         if (virDomainGetBlockInfo(c->domain, c->disk, &info, 0) < 0)
                 return domain_fail(ACTION_MSG(TO_READ_SIZE_DISK, "read the size of the disk"), err);
-        if (r >= 0 && json_get_uint(c->args, "size", 0) > info.capacity)
-                r = str_eq(json_get_string(c->args, "format"), "raw")
-                            ? json_add_uint(c->args, "slice", info.capacity)
-                            : error_set(err, -EINVAL,
-                                        MSG(TARGET_STORAGE_CANNOT_MAKE_IMAGE,
-                                            "the target storage can't make an image of exactly %llu bytes, which "
-                                            "libvirt needs: use --format raw, or stop the guest"),
-                                        info.capacity);
-        if (r >= 0)
-                r = disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err);
-        if (r < 0)
-                return r;
+        if (json_get_uint(c->args, "size", 0) > info.capacity) {
+                if (!str_eq(json_get_string(c->args, "format"), "raw"))
+                        return error_set(err, -EINVAL,
+                                         MSG(TARGET_STORAGE_CANNOT_MAKE_IMAGE,
+                                             "the target storage can't make an image of exactly %llu bytes, which "
+                                             "libvirt needs: use --format raw, or stop the guest"),
+                                         info.capacity);
+                JSON_SET(c->args, J_UINT("slice", info.capacity));
+        }
+        TRY(disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err));
         TRY(domain_read_xml(c->domain, 0, &live, err));
         if (!disk_xml_cache_tables(xmlDocGetRootElement(doc), disk_xml_find(live, c->disk), info.capacity))
                 return -ENOMEM;
         text = xml_to_text(doc);
-        r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
-                               VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
+        int r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
+                                   VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
         return r < 0 ? domain_fail(ACTION_MSG(TO_START_COPY, "start the copy"), err) : 0;
 }
 
@@ -144,7 +142,7 @@ static int list_domains(virConnect *connection, json_object *places, json_object
         int n = virConnectListAllDomains(connection, &domains, 0),
             r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err) : 0;
 
-        *ret = json_object_new_array();
+        *ret = json_array();
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
                 json_object *guest = NULL;
@@ -152,11 +150,11 @@ static int list_domains(virConnect *connection, json_object *places, json_object
                 if (r >= 0)
                         r = domain_describe(domain, places, &guest, err);
                 if (r >= 0)
-                        r = json_push(*ret, guest);
+                        json_array_append(*ret, guest);
                 if (r == -ESRCH)
                         r = 0;
         }
-        return *ret ? r : -ENOMEM;
+        return r;
 }
 
 /* Like list_domains(), for the one domain with this name or UUID. */
@@ -172,7 +170,8 @@ static int list_one_domain(virConnect *connection, const char *name, json_object
                 return list_domains(connection, places, ret, err);
         TRY(domain_describe(domain, places, &guest, err));
         *ret = json_array();
-        return json_push(*ret, guest);
+        json_array_append(*ret, guest);
+        return 0;
 }
 
 static virConnect *connect_below(const char *root)
@@ -181,9 +180,8 @@ static virConnect *connect_below(const char *root)
 
         if (!root[0])
                 return virConnectOpen("qemu:///system");
-        return str_printf(&uri, "qemu+unix:///system?socket=%s/run/libvirt/libvirt-sock", root) < 0
-                       ? NULL
-                       : virConnectOpen(uri);
+        uri = xasprintf("qemu+unix:///system?socket=%s/run/libvirt/libvirt-sock", root);
+        return virConnectOpen(uri);
 }
 
 static bool is_control(const char *op)

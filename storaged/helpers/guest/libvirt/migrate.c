@@ -19,7 +19,6 @@
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/secret.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -81,12 +80,12 @@ static int add_param(const char *name, const char *value)
 static int describe_for_target(virDomain *domain, json_object *disks, char **ret, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = domain_read_xml(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, &doc, err);
+        int r;
 
-        if (r >= 0)
-                r = secrets_follow_definition(domain, doc, err);
-        if (r < 0 || (r == 0 && json_count_rows(disks) == 0))
-                return r;
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, &doc, err));
+        r = TRY(secrets_follow_definition(domain, doc, err));
+        if (r == 0 && json_count_rows(disks) == 0)
+                return 0;
         DISK_EACH (disk, doc) {
                 json_object *row = json_find_row(disks, "slot", xml_get(xml_child(disk, "target"), "dev") ?: "");
                 xmlNode *driver = xml_child(disk, "driver"), *source = xml_child(disk, "source");
@@ -195,11 +194,12 @@ static int add_job(virDomain *domain, json_object *o, struct storaged_error *err
         (void) virTypedParamsGetULLong(stats, n, VIR_DOMAIN_JOB_DATA_TOTAL, &total);
         (void) virTypedParamsGetULLong(stats, n, VIR_DOMAIN_JOB_DATA_REMAINING, &remaining);
         virTypedParamsFree(stats, n);
-        if (type == VIR_DOMAIN_JOB_NONE || operation != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
-                return json_add_bool01(o, "migrating", false);
-        TRY(json_add_bool01(o, "migrating", true));
-        TRY(json_add_uint(o, "total", total));
-        return json_add_uint(o, "remaining", remaining);
+        if (type == VIR_DOMAIN_JOB_NONE || operation != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT) {
+                JSON_SET(o, J_BOOL01("migrating", false));
+                return 0;
+        }
+        JSON_SET(o, J_BOOL01("migrating", true), J_UINT("total", total), J_UINT("remaining", remaining));
+        return 0;
 }
 
 /* Returns the migration's progress: {"call"?, "error"?, "migrating"?, "total"?, "remaining"?}. */
@@ -210,7 +210,7 @@ static int read_progress(virConnect *connection, json_object *args, json_object 
 
         if (str_eq(call.state, "running"))
                 wait_for_call();
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         JSON_SET(*ret, J_STRING("call", call.state));
         if (str_eq(call.state, "failed"))
                 JSON_SET(*ret, J_STRING("error", call.err.text));
@@ -231,7 +231,7 @@ static int limit_disks(virDomain *domain, json_object *args, struct storaged_err
         AUTO_JSON *jobs = NULL;
 
         if (call.more_flags)
-                TRY(domain_run_qmp(domain, "query-block-jobs", json_object_new_object(), &jobs, err));
+                TRY(domain_run_qmp(domain, "query-block-jobs", json_empty_object(), &jobs, err));
         JSON_EACH (job, jobs)
                 TRY(domain_run_qmp(domain, "block-job-set-speed",
                                    JSON_OBJECT(J_STRING("device", json_get_string(job, "device")),
@@ -286,5 +286,5 @@ int migrate_fingerprint(json_object *args, json_object **ret, struct storaged_er
         if (n < 0)
                 return error_set(err, -errno, MSG(CANNOT_READ, "can't read %s: %m"), path);
         (void) snprintf(text, sizeof(text), "%lld:%llx", (long long) lseek(fd, 0, SEEK_END), sum);
-        return (*ret = TEXTS("fingerprint", text)) ? 0 : -ENOMEM;
+        return (*ret = JSON_OBJECT(J_STRING("fingerprint", text))) ? 0 : -ENOMEM;
 }

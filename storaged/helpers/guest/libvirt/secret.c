@@ -10,6 +10,7 @@
 #include <libxml/parser.h>
 #include <nettle/base64.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -160,15 +161,11 @@ int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyri
                 const char *usage = xml_get(node, "usage");
                 char storage[STORAGE_ID_MAX];
                 AUTO(freep) char *keyring = NULL;
-                int r;
 
                 if (!str_eq(xml_get(node, "type"), "ceph") || !secret_name_get_storage(usage, storage))
                         continue;
-                if (str_printf(&keyring, "%s/%s.keyring", keyrings, storage) < 0)
-                        return -ENOMEM;
-                r = secret_store_ceph_key(connection, usage, keyring, xml_get(node->parent, "username"), err);
-                if (r < 0)
-                        return r;
+                keyring = xasprintf("%s/%s.keyring", keyrings, storage);
+                TRY(secret_store_ceph_key(connection, usage, keyring, xml_get(node->parent, "username"), err));
         }
         return 0;
 }
@@ -225,8 +222,11 @@ static int add_if_user(virDomain *domain, virSecret *secret, json_object *users,
         (void) virSecretGetUUIDString(secret, uuid);
         SECRET_EACH(node, doc)
         {
-                if (str_eq(xml_get(node, "usage"), virSecretGetUsageID(secret)) || str_eq(xml_get(node, "uuid"), uuid))
-                        return json_push(users, json_object_new_string(virDomainGetName(domain)));
+                if (str_eq(xml_get(node, "usage"), virSecretGetUsageID(secret)) ||
+                    str_eq(xml_get(node, "uuid"), uuid)) {
+                        json_array_append(users, json_string(virDomainGetName(domain)));
+                        return 0;
+                }
         }
         return 0;
 }
@@ -235,18 +235,17 @@ static int remove_unless_used(virConnect *connection, virSecret *secret, json_ob
 {
         const size_t n_users = json_object_array_length(users);
         AUTO(freep) virDomain **domains = NULL;
-        int n = virConnectListAllDomains(connection, &domains, 0), r = 0;
+        int n = virConnectListAllDomains(connection, &domains, 0);
 
         if (n < 0)
                 return domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
 
-                if (r >= 0)
-                        r = add_if_user(domain, secret, users, err);
+                TRY(add_if_user(domain, secret, users, err));
         }
-        if (r < 0 || json_object_array_length(users) > n_users)
-                return r;
+        if (json_object_array_length(users) > n_users)
+                return 0;
         return virSecretUndefine(secret) < 0 ? domain_fail("remove a secret", err) : 0;
 }
 
@@ -254,11 +253,8 @@ int secret_remove_ours(virConnect *connection, const char *storage, json_object 
 {
         AUTO(secrets_deinit) Secrets secrets = { 0 };
 
-        *ret = json_object_new_array();
-        if (*ret)
-                TRY(list_secrets_of(connection, storage, &secrets, err));
-        else
-                return -ENOMEM;
+        *ret = json_array();
+        TRY(list_secrets_of(connection, storage, &secrets, err));
         for (size_t i = 0; i < secrets.n; i++)
                 TRY(remove_unless_used(connection, secrets.items[i], *ret, err));
         return 0;

@@ -32,7 +32,6 @@
 #include "helpers/guest/place.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -153,7 +152,7 @@ static int op_check(Stack *s)
 
 static int op_show(Stack *s)
 {
-        json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
+        json_object *paths = json_ensure(*s->ret = json_empty_object(), "layers", json_array);
         virDomainBlockInfo info;
 
         TRY(read_disk(s));
@@ -167,15 +166,15 @@ static int op_show(Stack *s)
 /* --- changing QEMU's block nodes directly by QMP */
 
 /* Adds the disk's discard and cache options, because a reopened node loses every option that is not repeated. */
-static int add_settings(const xmlNode *disk, json_object *node)
+static void add_settings(const xmlNode *disk, json_object *node)
 {
         const xmlNode *driver = xml_child(disk, "driver");
         const char *mode = xml_get(driver, "cache");
-        json_object *cache = json_ensure(node, "cache", json_object_new_object);
+        json_object *cache = json_ensure(node, "cache", json_empty_object);
 
-        TRY(json_add_string(node, "discard", xml_get(driver, "discard")));
-        TRY(json_add_new(cache, "direct", json_object_new_boolean(str_eq(mode, "none") || str_eq(mode, "directsync"))));
-        return json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
+        JSON_SET(node, J_STRING("discard", xml_get(driver, "discard")));
+        JSON_SET(cache, J_BOOLEAN("direct", str_eq(mode, "none") || str_eq(mode, "directsync")),
+                 J_BOOLEAN("no-flush", str_eq(mode, "unsafe")));
 }
 
 static const char *get_zero_detection(const xmlNode *disk)
@@ -194,22 +193,23 @@ static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
 {
         const xmlNode *below = xml_child(layer, "backingStore");
         char name[NODE_SIZE], file[NODE_SIZE], backing[NODE_SIZE];
-        AUTO_JSON *args = json_object_new_object();
-        AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", disk_xml_name_node(layer, "format", name), "file",
-                                disk_xml_name_node(layer, "storage", file), "detect-zeroes",
-                                layer == s->top ? get_zero_detection(layer) : "on");
+        AUTO_JSON *args = json_empty_object();
+        AUTO_JSON *node = JSON_OBJECT(J_STRING("driver", "qcow2"),
+                                      J_STRING("node-name", disk_xml_name_node(layer, "format", name)),
+                                      J_STRING("file", disk_xml_name_node(layer, "storage", file)),
+                                      J_STRING("detect-zeroes", layer == s->top ? get_zero_detection(layer) : "on"));
 
         if (xml_child(below, "source"))
-                TRY(json_add_string(node, "backing", disk_xml_name_node(below, "format", backing)));
+                JSON_SET(node, J_STRING("backing", disk_xml_name_node(below, "format", backing)));
         else
-                TRY(json_add(node, "backing", NULL));
-        TRY(add_settings(s->top, node));
+                json_set_or_null(node, "backing", NULL);
+        add_settings(s->top, node);
         if (disk_xml_get_cache(layer) > 0 && disk_xml_has_own_cache(layer, read_size(s, get_target(s->top))))
-                TRY(json_add_uint(node, "cache-size", disk_xml_get_cache(layer)));
+                JSON_SET(node, J_UINT("cache-size", disk_xml_get_cache(layer)));
         else
-                TRY(json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX));
-        TRY(json_add_new(node, "read-only", json_object_new_boolean(is_read_only)));
-        TRY(json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)));
+                JSON_SET(node, J_UINT("l2-cache-size", IMAGE_L2_CACHE_MAX));
+        JSON_SET(node, J_BOOLEAN("read-only", is_read_only));
+        json_array_append(json_ensure(args, "options", json_array), TAKE(node));
         return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
 }
 
@@ -224,10 +224,12 @@ static int raise_bitmap(const Stack *s, const char *name)
 {
         char top[NODE_SIZE], below[NODE_SIZE];
         AUTO_JSON *part =
-                TEXTS("node", disk_xml_name_node(xml_child(s->top, "backingStore"), "format", below), "name", name);
-        AUTO_JSON *merge = TEXTS("node", disk_xml_name_node(s->top, "format", top), "target", name);
+                JSON_OBJECT(J_STRING("node", disk_xml_name_node(xml_child(s->top, "backingStore"), "format", below)),
+                            J_STRING("name", name));
+        AUTO_JSON *merge =
+                JSON_OBJECT(J_STRING("node", disk_xml_name_node(s->top, "format", top)), J_STRING("target", name));
 
-        TRY(json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part)));
+        json_array_append(json_ensure(merge, "bitmaps", json_array), json_object_get(part));
         TRY(domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err));
         return domain_run_qmp(s->domain, "block-dirty-bitmap-remove", TAKE(part), NULL, s->err);
 }
@@ -259,29 +261,29 @@ static int raise_bitmaps(const Stack *s)
  * Fills `node` with the QEMU options for a raw format node on top of the layer's storage node. If the layer has a
  * <slice>, its size is kept.
  */
-static int describe_raw_node(const xmlNode *layer, const char *name, json_object *node)
+static void describe_raw_node(const xmlNode *layer, const char *name, json_object *node)
 {
         const char *size = xml_get(xml_child(xml_child(xml_child(layer, "source"), "slices"), "slice"), "size");
         char file[NODE_SIZE];
 
-        if (json_add_string(node, "driver", "raw") < 0 || json_add_string(node, "node-name", name) < 0 ||
-            json_add_string(node, "file", disk_xml_name_node(layer, "storage", file)) < 0)
-                return -ENOMEM;
-        if (size && (json_add_uint(node, "offset", 0) < 0 || json_add_uint(node, "size", strtoull(size, NULL, 10)) < 0))
-                return -ENOMEM;
-        return 0;
+        JSON_SET(node, J_STRING("driver", "raw"), J_STRING("node-name", name));
+        JSON_SET(node, J_STRING("file", disk_xml_name_node(layer, "storage", file)));
+        if (size) {
+                JSON_SET(node, J_UINT("offset", 0));
+                JSON_SET(node, J_UINT("size", strtoull(size, NULL, 10)));
+        }
 }
 
 static int add_rbd_login(const char *user, const char *name, json_object *node)
 {
-        json_object *modes = json_ensure(node, "auth-client-required", json_object_new_array);
-        AUTO(freep) char *secret = NULL;
+        json_object *modes = json_ensure(node, "auth-client-required", json_array);
+        AUTO(freep) char *secret = xasprintf("%s-auth-secret0", name);
 
-        secret = xasprintf("%s-auth-secret0", name);
-        if (json_add_string(node, "key-secret", secret) < 0 || json_push_unique(modes, "cephx") < 0 ||
-            json_push_unique(modes, "none") < 0)
+        JSON_SET(node, J_STRING("key-secret", secret));
+        if (json_push_unique(modes, "cephx") < 0 || json_push_unique(modes, "none") < 0)
                 return -ENOMEM;
-        return json_add_string(node, "user", user);
+        JSON_SET(node, J_STRING("user", user));
+        return 0;
 }
 
 /* The options with which libvirt has opened an RBD image. QEMU refuses to reopen the node if one of them differs. */
@@ -295,9 +297,9 @@ static int describe_rbd_node(const xmlNode *layer, const char *name, json_object
                  J_STRING("image", str_skip(path + strlen(pool), "/")),
                  J_STRING("conf", xml_get(xml_child(source, "config"), "file")));
         for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
-                if (json_push(json_ensure(node, "server", json_object_new_array),
-                              TEXTS("host", xml_get(host, "name"), "port", xml_get(host, "port") ?: "0")) < 0)
-                        return -ENOMEM;
+                json_array_append(json_ensure(node, "server", json_array),
+                                  JSON_OBJECT(J_STRING("host", xml_get(host, "name")),
+                                              J_STRING("port", xml_get(host, "port") ?: "0")));
         return user ? add_rbd_login(user, name, node) : 0;
 }
 
@@ -306,23 +308,27 @@ static int describe_top_node(json_object *nodes, const xmlNode *layer, json_obje
 {
         char name[NODE_SIZE];
 
-        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "format", name)))
-                return describe_raw_node(layer, name, node);
-        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "slice-sto", name)))
-                return describe_raw_node(layer, name, node);
+        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "format", name))) {
+                describe_raw_node(layer, name, node);
+                return 0;
+        }
+        if (json_find_row(nodes, "node-name", disk_xml_name_node(layer, "slice-sto", name))) {
+                describe_raw_node(layer, name, node);
+                return 0;
+        }
         return describe_rbd_node(layer, disk_xml_name_node(layer, "storage", name), node);
 }
 
 /* Reopens a raw layer so that it unmaps zeroes, which would otherwise take space in an RBD image. */
 static int reopen_raw(const Stack *s, const xmlNode *layer)
 {
-        AUTO_JSON *args = json_object_new_object(), *node = TEXTS("detect-zeroes", "unmap"), *nodes = NULL;
+        AUTO_JSON *args = json_empty_object(), *node = JSON_OBJECT(J_STRING("detect-zeroes", "unmap")), *nodes = NULL;
 
         TRY(domain_list_nodes(s->domain, &nodes, s->err));
         TRY(describe_top_node(nodes, layer, node));
-        TRY(add_settings(s->top, node));
+        add_settings(s->top, node);
         JSON_SET(node, J_STRING("discard", "unmap"));
-        TRY(json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)));
+        json_array_append(json_ensure(args, "options", json_array), TAKE(node));
         return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
 }
 
@@ -411,12 +417,12 @@ static int op_inside(Stack *s)
         char node[NODE_SIZE];
 
         TRY(read_disk(s));
-        const int r = domain_run_qmp(
-                s->domain,
-                json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
-                                            : "blockdev-snapshot-internal-sync",
-                TEXTS("device", disk_xml_name_node(s->top, "format", node), "name", json_get_string(s->args, "name")),
-                NULL, s->err);
+        const int r = domain_run_qmp(s->domain,
+                                     json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                                                 : "blockdev-snapshot-internal-sync",
+                                     JSON_OBJECT(J_STRING("device", disk_xml_name_node(s->top, "format", node)),
+                                                 J_STRING("name", json_get_string(s->args, "name"))),
+                                     NULL, s->err);
         if (r >= 0)
                 return 0;
         /* A backup or a move that has begun since the check has put its own node above the disk's. */
@@ -524,9 +530,9 @@ static bool is_parked(const Stack *s)
 
 static int park(Stack *s)
 {
-        AUTO_JSON *overlays = json_object_new_array();
+        AUTO_JSON *overlays = json_array();
 
-        TRY(json_push(overlays, TEXTS("disk", s->disk, "path", s->parking[0])));
+        json_array_append(overlays, JSON_OBJECT(J_STRING("disk", s->disk), J_STRING("path", s->parking[0])));
         TRY(respell_definition(s, true));
         TRY(push(s, overlays, false));
         return read_disk(s);
@@ -624,8 +630,8 @@ static int copy_onto_links(Stack *s)
  */
 static int set_backing(const Stack *s, const char *path, const char *backing)
 {
-        AUTO_JSON *image =
-                TEXTS("driver", "qcow2", "file.driver", "host_device", "file.filename", path, "file.locking", "off");
+        AUTO_JSON *image = JSON_OBJECT(J_STRING("driver", "qcow2"), J_STRING("file.driver", "host_device"),
+                                       J_STRING("file.filename", path), J_STRING("file.locking", "off"));
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO(freep) char *name = NULL;
         ProcSpec spec = PROC_SPEC_INIT;
@@ -730,7 +736,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
 
         s.disk = json_get_string(args, "disk") ?: "";
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s.parking); i++)
-                r = str_printf(&s.parking[i], "%s" LAYER_PARKING "%s-%s-%zu.qcow2", root, uuid, s.disk, i);
+                s.parking[i] = xasprintf("%s" LAYER_PARKING "%s-%s-%zu.qcow2", root, uuid, s.disk, i);
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(ops); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&s);

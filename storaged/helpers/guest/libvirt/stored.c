@@ -38,9 +38,8 @@ static xmlDoc *read_file(const char *path)
 static int resolve_rbd(const xmlNode *pool, xmlNode *source)
 {
         const xmlNode *servers = xml_child(pool, "source");
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = xasprintf("%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "");
 
-        name = xasprintf("%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "");
         if (!xml_set(source, "protocol", "rbd") || !xml_set(source, "name", name))
                 return -ENOMEM;
         for (xmlNode *host = xml_child(servers, "host"); host; host = xml_next(host->next, "host"))
@@ -61,16 +60,18 @@ static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
         if (!name)
                 return 0;
         for (size_t i = 0; !doc && i < ELEMENTSOF(tops); i++) {
-                AUTO(freep) char *file = NULL;
+                AUTO(freep) char *file = xasprintf("%s/%s/libvirt/storage/%s.xml", root, tops[i], name);
 
-                file = xasprintf("%s/%s/libvirt/storage/%s.xml", root, tops[i], name);
                 doc = read_file(file);
         }
         /* libvirt starts the guest without an optional CD whose pool is gone, and a CD takes no lease anyway. */
         const bool is_optional_cd = str_eq(xml_get(source, "startupPolicy"), "optional") &&
                                     str_eq(xml_get(source->parent, "device"), "cdrom");
-        if (!doc)
-                return is_optional_cd ? 0 : json_add_string(guest, "unknown-pool", name);
+        if (!doc) {
+                if (!is_optional_cd)
+                        JSON_SET(guest, J_STRING("unknown-pool", name));
+                return 0;
+        }
         pool = xml_child(xmlDocGetRootElement(doc), "pool");
         if (!pool)
                 pool = xmlDocGetRootElement(doc);
@@ -103,7 +104,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
 
         if (r < 0)
                 return r == -ENOENT ? 0 : error_set(rd->err, r, "can't list %s/%s: %s", top, below, strerror(-r));
-        for (size_t i = 0; r >= 0 && i < files.n; i++) {
+        for (size_t i = 0; i < files.n; i++) {
                 AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
                 AUTO(freep) char *path = NULL;
                 const char *name;
@@ -116,7 +117,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
                         continue;
                 doc = read_file(path);
                 name = get_text(xmlDocGetRootElement(doc), "name");
-                r = name ? add(rd, doc, name, rows) : refuse_unreadable(rd, path);
+                r = TRY(name ? add(rd, doc, name, rows) : refuse_unreadable(rd, path));
         }
         return r;
 }
@@ -129,7 +130,7 @@ static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_o
 /* Fills `guest` from a definition. Its disk references get the `flag`, which is "configured" or "attached". */
 static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char *flag, json_object *guest)
 {
-        json_object *disk_refs = json_ensure(guest, "needs", json_object_new_array);
+        json_object *disk_refs = json_ensure(guest, "needs", json_array);
 
         DISK_EACH (disk, doc)
                 for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
@@ -174,17 +175,18 @@ static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_obje
 {
         json_object *guest = json_push_object(guests);
 
-        if (describe(rd, doc, name, "configured", guest) < 0 || json_add_bool01(guest, "persistent", true) < 0 ||
-            json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0)
+        if (describe(rd, doc, name, "configured", guest) < 0)
                 return -ENOMEM;
+        JSON_SET(guest, J_BOOL01("persistent", true),
+                 J_STRING("problem", "libvirt does not answer there: start libvirtd first"));
         TRY(add_saved(rd, name, guest));
         return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
 }
 
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
 {
-        *ret = json_object_new_array();
-        return *ret ? add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret) : -ENOMEM;
+        *ret = json_array();
+        return add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret);
 }
 
 /* Returns the guest's state, or NULL while libvirt itself has paused the guest or is migrating it. */
@@ -208,14 +210,15 @@ int stored_read_status(const char *root, json_object *args, json_object **ret, s
         AUTO(freep) char *path = NULL;
         xmlNode *domain;
 
-        if (!doc || str_printf(&path, "%s/run/libvirt/qemu/%s.xml", root, name) < 0)
+        if (!doc)
                 return -ENOMEM;
+        path = xasprintf("%s/run/libvirt/qemu/%s.xml", root, name);
         status = read_file(path);
         domain = xmlDocCopyNode(xml_child(xmlDocGetRootElement(status), "domain"), doc, 1);
         if (!domain)
                 return error_set(err, -ESRCH, MSG(NO_LONGER_RUNNING, "it is no longer running"));
         (void) xmlDocSetRootElement(doc, domain);
-        *ret = json_object_new_object();
+        *ret = json_empty_object();
         JSON_SET(*ret, J_BOOL01("running", true), J_STRING("state", read_state(xmlDocGetRootElement(status))));
         return describe(&(Reading) { root, json_get(args, "places"), err }, doc, name, "attached", *ret);
 }

@@ -54,8 +54,8 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
         if (!has_daemon(c))
                 return false;
         (void) snprintf(ret_path, DEFINITION_PATH_SIZE, DIRECTORY);
-        if (str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
-            glob(pattern, GLOB_NOSORT | GLOB_PERIOD, NULL, &found) == GLOB_NOSPACE)
+        pattern = xasprintf("%s" DIRECTORY "/*.xml", c->paths.root);
+        if (glob(pattern, GLOB_NOSORT | GLOB_PERIOD, NULL, &found) == GLOB_NOSPACE)
                 return true;
         for (size_t i = 0; i < found.gl_pathc; i++)
                 if (stat(found.gl_pathv[i], &st) < 0 || st.st_size > 0) {
@@ -67,11 +67,11 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 
 /* --- publishing the volumes that this node's libvirt guests use */
 
-static int add_row(json_object *rows, const Guest *g)
+static void add_row(json_object *rows, const Guest *g)
 {
         json_object *row = JSON_OBJECT(J_TEXT("id", g->id), J_TEXT("name", g->name), J_STRING("uuid", g->uuid));
 
-        TRY(json_push(rows, row));
+        json_array_append(rows, row);
         GUEST_EACH_DISK_REF (n, g) {
                 const bool is_layer = n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE;
                 const DiskRef kept = { n->role,
@@ -91,9 +91,8 @@ static int add_row(json_object *rows, const Guest *g)
                                        .has_fixed_chain = n->has_fixed_chain };
 
                 if (n->is_configured || (n->volid && is_layer))
-                        TRY(json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept)));
+                        json_array_append(json_ensure(row, "needs", json_array), disk_ref_to_json(g, &kept));
         }
-        return 0;
 }
 
 /* Completes the disk reference at `index` from the published guest `old`. Returns 1 if `old` has the same file. */
@@ -226,14 +225,14 @@ static bool has_volume(const Guest *g)
 /* Records the guests that have no volume of a storage. libvirt's hook lets these start while storaged is down. */
 static void note_unleased_guests(const Core *c, const Inventory *v)
 {
-        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        AUTO_JSON *record = json_empty_object(), *old = NULL;
 
         INVENTORY_EACH (g, v) {
                 if (!g->is_persistent || !g->uuid || has_volume(g))
                         continue;
                 GUEST_EACH_DISK_REF (n, g)
                         if (n->is_drive && n->path)
-                                (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
+                                (void) json_push_unique(json_ensure(record, g->uuid, json_array), n->path);
         }
         (void) record_load(&c->paths, &unleased_guests_record_kind, NULL, &old, NULL);
         if (record && (old ? !json_object_equal(record, old) : json_object_object_length(record) > 0) &&
@@ -295,8 +294,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 TRY(job_inventory_here(j, &query, &v, err));
         }
         INVENTORY_EACH (g, &v)
-                if (g->is_persistent && add_row(rows, g) < 0)
-                        return error_oom(err);
+                if (g->is_persistent)
+                        add_row(rows, g);
         if (!v.lacks_layers && !c->is_config_unknown)
                 note_unleased_guests(c, &v);
         if (v.lacks_layers)
@@ -365,14 +364,14 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
-        int r = silent->n > 0 ? job_published_list_read_all(j, &records, err) : 0;
+        int r = TRY(silent->n > 0 ? job_published_list_read_all(j, &records, err) : 0);
 
-        if (r >= 0 && records.n > 0)
-                r = job_list_ha_domains(j, &under_ha, err);
+        if (records.n > 0)
+                r = TRY(job_list_ha_domains(j, &under_ha, err));
         VEC_EACH (record, &records)
-                if (r >= 0 && strlist_has(silent, record->name) &&
+                if (strlist_has(silent, record->name) &&
                     add_domains(json_get(record->data, "guests"), record->name, &under_ha, v) < 0)
-                        r = error_oom(err);
+                        return error_oom(err);
         return r;
 }
 

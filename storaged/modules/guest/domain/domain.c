@@ -37,21 +37,19 @@ void domain_deinit(Domain *d)
 
 FsSeen domain_query(const Core *c, const char *top, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name);
         FsSeen seen = { 0 };
 
-        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
-                (void) fs_look(path, &seen);
+        (void) fs_look(path, &seen);
         return seen;
 }
 
 FsSeen domain_query_history(const Core *c, const char *folder, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folder, name);
         FsSeen seen = { 0 };
 
-        if (str_printf(&path, "%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folder, name) >= 0)
-                (void) fs_look(path, &seen);
+        (void) fs_look(path, &seen);
         return seen;
 }
 
@@ -79,11 +77,10 @@ int domain_list_names(const Core *c, const char *top, StrList *ret, struct stora
 
 char *domain_read_file(const Core *c, const char *top, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name);
         char *xml = NULL;
 
-        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
-                (void) fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL);
+        (void) fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL);
         return xml;
 }
 
@@ -140,17 +137,16 @@ bool domain_is_staying(const Core *c, const char *uuid)
 
 static bool has_hook_file(const Core *c, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/etc/libvirt/hooks/%s", c->paths.root, name);
 
-        return str_printf(&path, "%s/etc/libvirt/hooks/%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+        return access(path, F_OK) == 0;
 }
 
 bool domain_has_managed_save(const Core *c, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, name);
 
-        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, name) >= 0 &&
-               fs_exists(path) > 0;
+        return fs_exists(path) > 0;
 }
 
 bool domain_has_hook(const Core *c)
@@ -208,14 +204,13 @@ bool domain_may_start_later(int code)
 int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
                     struct storaged_error *err)
 {
-        AUTO_JSON *all = args ? json_object_get(args) : json_object_new_object();
+        AUTO_JSON *all = args ? json_object_get(args) : json_empty_object();
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *keyrings = NULL;
         int r;
 
         keyrings = xasprintf("%s/priv/ceph", job_get_core(j)->paths.cluster);
-        if (json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
-                return error_oom(err);
+        JSON_SET(all, J_STRING("keyrings", keyrings), J_STRING("name", name));
         r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
         return r < 0 && name ? error_set(err, r, MSG(ON_GUEST, "guest %s: %s"), name, why.text) : r;
 }
@@ -259,7 +254,7 @@ int job_domain_do(Job *j, const char *name, enum domain_action action, struct st
 
 int job_domain_define(Job *j, const char *xml, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
         JSON_SET(args, J_STRING("xml", xml));
         return job_domain_call(j, "domain-define", NULL, args, NULL, err);

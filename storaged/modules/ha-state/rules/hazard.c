@@ -8,7 +8,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
+#include "base/try.h"
 
 void ha_hazards_deinit(HaHazards *list)
 {
@@ -26,7 +28,8 @@ __attribute__((format(printf, 5, 6))) static int add(HaHazards *list, const char
         va_start(ap, format);
         (void) vsnprintf(h.text, sizeof(h.text), format, ap);
         va_end(ap);
-        return VEC_PUSH(list, h);
+        VEC_APPEND(list, h);
+        return 0;
 }
 
 static int judge_node(const HaSetupNode *n, HaHazards *ret)
@@ -75,20 +78,20 @@ int ha_hazards_find(const HaSetup *s, HaHazards *ret)
                 return add(ret, "HA_NO_CLUSTER", "", MSG(CREATE_ONE_PVECM, "create one with pvecm create"),
                            MSG(NODE_NOT_CLUSTER, "this node is not in a cluster"));
         if (s->split_option)
-                r = add(ret, "HA_SPLIT_QUORUM", s->split_option,
-                        MSG(ADD_THIRD_NODE_QUORUM_DEVICE,
-                            "add a third node or a quorum device, and remove that option"),
-                        MSG(COROSYNC_CONF_BOTH_SIDES_SPLIT,
-                            "with %s in corosync.conf, both sides of a split could run a guest"),
-                        s->split_option);
+                r = TRY(add(ret, "HA_SPLIT_QUORUM", s->split_option,
+                            MSG(ADD_THIRD_NODE_QUORUM_DEVICE,
+                                "add a third node or a quorum device, and remove that option"),
+                            MSG(COROSYNC_CONF_BOTH_SIDES_SPLIT,
+                                "with %s in corosync.conf, both sides of a split could run a guest"),
+                            s->split_option));
         else if (!s->is_fencing_automatic && s->fencing_error[0])
-                r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(CORRECT_FILE, "correct that file"),
-                        MSG(FENCING_IS_NOT_AUTOMATIC, "fencing is not automatic: %s"), s->fencing_error);
+                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(CORRECT_FILE, "correct that file"),
+                            MSG(FENCING_IS_NOT_AUTOMATIC, "fencing is not automatic: %s"), s->fencing_error));
         else if (!s->is_fencing_automatic)
-                r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
-                        MSG(RUN_FENCING_SET_MODE_AUTO, "run pvesm fencing set --mode auto"),
-                        MSG(FENCING_NOT_AUTOMATIC, "fencing is not automatic"));
-        for (size_t i = 0; r >= 0 && i < s->n_nodes; i++)
+                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
+                            MSG(RUN_FENCING_SET_MODE_AUTO, "run pvesm fencing set --mode auto"),
+                            MSG(FENCING_NOT_AUTOMATIC, "fencing is not automatic")));
+        for (size_t i = 0; i < s->n_nodes; i++)
                 r = judge_node(&s->nodes[i], ret);
         return r;
 }

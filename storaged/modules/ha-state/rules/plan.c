@@ -6,6 +6,7 @@
  */
 #include "modules/ha-state/rules/plan.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/ha-state/rules/place.h"
 
@@ -106,8 +107,7 @@ int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
                         fate = (HaFate) { i, fate.from, HA_NONE, { HA_REASON_UNFIT, fate.to }, .is_lost = true };
                 fate.lacks_quorum = !ret->has_quorum;
                 ret->n_lost += fate.is_lost;
-                if (VEC_PUSH(&ret->fates, fate) < 0)
-                        return -ENOMEM;
+                VEC_APPEND(&ret->fates, fate);
         }
         return 0;
 }
@@ -165,7 +165,7 @@ int ha_plan_losses(const HaCluster *now, const HaCluster *future, HaPlan *ret)
         TRY(find_stranded(future, after));
         for (size_t i = 0; i < n; i++)
                 if (after[i].is_lost && !before[i].is_lost)
-                        TRY(VEC_PUSH(&ret->fates, after[i]));
+                        VEC_APPEND(&ret->fates, after[i]);
         ret->n_lost = ret->fates.n;
         return 0;
 }

@@ -6,6 +6,7 @@
  */
 #include "modules/ha-state/rules/policy.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 
@@ -81,7 +82,7 @@ static int find_resources(HaPolicy *p, const HaSection *s, Indexes *ret)
                 int resource = ha_policy_find_resource(p, s->resources.items[i]);
 
                 if (resource != HA_NONE)
-                        TRY(VEC_PUSH(ret, resource));
+                        VEC_APPEND(ret, resource);
                 else
                         TRY(ignored_add(&p->ignored[HA_FILE_RULES], s->line,
                                         MSG(RULE_IGNORED_NOT_HA_RESOURCE,
@@ -146,20 +147,18 @@ static bool is_apart_from(const HaPolicy *p, const HaBundle *a, const HaBundle *
         return false;
 }
 
-static int merge(HaPolicy *p, HaBundle *to, HaBundle *from)
+static void merge(HaPolicy *p, HaBundle *to, HaBundle *from)
 {
         VEC_EACH (member, &from->members) {
-                if (VEC_PUSH(&to->members, *member) < 0)
-                        return -ENOMEM;
+                VEC_APPEND(&to->members, *member);
                 p->resources[*member].bundle = to;
         }
         VEC_EACH (other, &from->apart)
-                if (!is_apart_from(p, to, p->resources[*other].bundle) && VEC_PUSH(&to->apart, *other) < 0)
-                        return -ENOMEM;
+                if (!is_apart_from(p, to, p->resources[*other].bundle))
+                        VEC_APPEND(&to->apart, *other);
         to->rule = to->rule ?: from->rule;
         VEC_DEINIT(&from->members);
         VEC_DEINIT(&from->apart);
-        return 0;
 }
 
 static int keep_together(HaPolicy *p, const HaSection *s, const Indexes *list)
@@ -186,7 +185,7 @@ static int keep_together(HaPolicy *p, const HaSection *s, const Indexes *list)
                 HaBundle *to = p->resources[list->items[0]].bundle, *from = p->resources[*i].bundle;
 
                 if (to != from)
-                        TRY(merge(p, to, from));
+                        merge(p, to, from);
         }
         return 0;
 }
@@ -214,9 +213,8 @@ static int keep_apart(HaPolicy *p, const HaSection *s, const Indexes *list)
                 HaBundle *bundle = p->resources[*i].bundle;
 
                 VEC_EACH (j, list)
-                        if (i != j && !is_apart_from(p, bundle, p->resources[*j].bundle) &&
-                            VEC_PUSH(&bundle->apart, *j) < 0)
-                                return -ENOMEM;
+                        if (i != j && !is_apart_from(p, bundle, p->resources[*j].bundle))
+                                VEC_APPEND(&bundle->apart, *j);
         }
         return 0;
 }
@@ -267,8 +265,7 @@ int ha_policy_init(HaPolicy *p, const HaConfig *config, const char *const *nodes
                 int i = p->n_resources++;
 
                 p->resources[i] = (HaResource) { s, &p->bundles[i], s->has_failback };
-                if (VEC_PUSH(&p->bundles[i].members, i) < 0)
-                        return error_oom(err);
+                VEC_APPEND(&p->bundles[i].members, i);
         }
         return add_rules(p, config) < 0 ? error_oom(err) : 0;
 }

@@ -2,10 +2,11 @@
 /* Helpers with which the stages of ha_decide() add actions, set timers and change a resource's state. */
 #include "modules/ha-state/rules/round.h"
 
+#include "base/alloc.h"
+
 void ha_round_act(HaRound *round, HaAction action)
 {
-        if (VEC_PUSH(&round->d->actions, action) < 0)
-                round->error = -ENOMEM;
+        VEC_APPEND(&round->d->actions, action);
 }
 
 bool ha_round_is_due(HaRound *round, uint64_t usec)

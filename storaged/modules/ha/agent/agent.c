@@ -94,8 +94,9 @@ static void watch_domains(Core *c, const char *top, sd_event_source **source)
 {
         AUTO(freep) char *path = NULL;
 
-        if (*source || str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) < 0)
+        if (*source)
                 return;
+        path = xasprintf("%s/%s/libvirt/qemu", c->paths.root, top);
         /*
          * Create the directory so that it can be watched now. libvirt may create it only with the first definition, and
          * without HA resources the agent would not run again to set up the watch.

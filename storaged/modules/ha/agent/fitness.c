@@ -73,10 +73,10 @@ static void follow_node(Core *c)
         LocalResource *r;
 
         for (size_t i = 0; i < ELEMENTSOF(places); i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, places[i]);
                 FsSeen seen;
 
-                if (str_printf(&path, "%s%s", c->paths.root, places[i]) >= 0 && fs_look(path, &seen) >= 0)
+                if (fs_look(path, &seen) >= 0)
                         sum += seen.mtime_ns;
         }
         if (sum != ha_module_state(c)->agent->node_seen)
@@ -103,7 +103,7 @@ static void take_answer(LocalResource *r, int code, const struct storaged_error 
 void job_ha_fitness_check(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
+        AUTO(freep) char *id = xstrdup(r->guest.id), *name = xstrdup(r->guest.name);
         AUTO(freep) char *accepted = xstrdup(r->fitness.accepted);
         int code;
 

@@ -117,7 +117,7 @@ static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_joi
         int r = job_ha_node_join(j, job_get_core(j)->node, a->boot_id, watchdog_s, err);
 
         if (r == -ENOSPC || r == -EIO)
-                r = join_by_proxy(j, a, watchdog_s, r);
+                r = TRY(join_by_proxy(j, a, watchdog_s, r));
         if (r < 0)
                 return r;
         *ret = (enum ha_join) r;

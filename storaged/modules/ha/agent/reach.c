@@ -15,6 +15,7 @@
 #include "modules/ha/agent/agent.h"
 #include "modules/ha/agent/local-resource.h"
 #include "modules/ha/module-state.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define STATUS_AGE_USEC (30 * USEC_PER_SEC)
@@ -85,17 +86,17 @@ static json_object *find_reading(const HaAgent *a, pid_t pid)
 
 static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
-        json_object *pids = json_ensure(args, "pids", json_object_new_array);
-        int n = a->readings ? json_add(args, "before", json_object_get(a->readings)) : 0;
+        AUTO_JSON *args = json_empty_object(), *answer = NULL;
+        json_object *pids = json_ensure(args, "pids", json_array);
+
+        if (a->readings)
+                json_set_or_null(args, "before", json_object_get(a->readings));
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (n >= 0 && r->role.is_managed && r->process.pid > 0)
-                        n = json_push(pids, json_object_new_int(r->process.pid));
-        n = n < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "reach", NULL, args, &answer, err);
-        if (n < 0)
-                return n;
+                if (r->role.is_managed && r->process.pid > 0)
+                        json_array_append(pids, json_object_new_int(r->process.pid));
+        TRY(job_agent(j, AGENT_QEMU, "reach", NULL, args, &answer, err));
         json_object_put(a->readings);
         a->readings = TAKE(answer);
         a->has_other_guests = false;

@@ -102,7 +102,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
 static int ping(Job *j, struct storaged_error *err)
 {
         static uint64_t answered_usec;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         int r = now_usec() < answered_usec + USEC_PER_SEC
                         ? 0
                         : job_libvirt_within(j, PING_USEC, "domain-get", args, NULL, err);
@@ -258,8 +258,8 @@ static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
         unsigned seconds = is_shutdown ? LIBVIRT_GUESTS_S : 0;
 
         (void) g;
-        if (str_printf(&path, "%s/etc/default/libvirt-guests", job_get_core(j)->paths.root) < 0 ||
-            fs_read_file(path, SETTINGS_SIZE_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
+        path = xasprintf("%s/etc/default/libvirt-guests", job_get_core(j)->paths.root);
+        if (fs_read_file(path, SETTINGS_SIZE_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
                 return seconds;
         VEC_EACH (line, &lines) {
                 const char *word = *line + strspn(*line, " \t");

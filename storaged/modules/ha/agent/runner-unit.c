@@ -154,10 +154,9 @@ static int check_fit(Job *j, const char *id, const char *name, char **accepted, 
 
 static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
 {
-        (void) j, (void) ret_kept;
+        (void) j, (void) ret_kept, (void) err;
         for (size_t i = 0; i < g->volumes.n; i++)
-                if (strlist_adds(ret, g->volumes.items[i]) < 0)
-                        return error_oom(err);
+                strlist_append(ret, g->volumes.items[i]);
         return 0;
 }
 

@@ -108,8 +108,8 @@ static uint64_t get_due(const Core *c, const GuardState *guard)
         uint64_t quorum_check_usec = 0;
         size_t len = 0;
 
-        if (str_printf(&path, "%s" GUARD_QUORUM_CHECK, c->paths.root) >= 0 &&
-            fs_read_file(path, 64, &bytes, &len) >= 0 && len == sizeof(quorum_check_usec))
+        path = xasprintf("%s" GUARD_QUORUM_CHECK, c->paths.root);
+        if (fs_read_file(path, 64, &bytes, &len) >= 0 && len == sizeof(quorum_check_usec))
                 memcpy(&quorum_check_usec, bytes, len);
         return quorum_check_usec + guard->timeout_s * USEC_PER_SEC - (HA_PAUSE_LEAD_S + LEAD_S) * USEC_PER_SEC;
 }

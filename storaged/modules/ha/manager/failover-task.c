@@ -109,7 +109,7 @@ static FailoverTask *begin(Core *c, const HaView *v, int node)
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *name = v->store.policy.nodes[node];
         bool is_lost = !v->node_facts[node].is_member && v->store.nodes[node].state != HA_NODE_LEFT;
-        FailoverTask s = { .node = strdup(name), .lost_usec = is_lost ? v->node_facts[node].lost_usec : now_usec() };
+        FailoverTask s = { .node = xstrdup(name), .lost_usec = is_lost ? v->node_facts[node].lost_usec : now_usec() };
 
         if (!s.node || task_new(c->tasks, "hafailover", name, "root@pam", &s.task, &err) < 0) {
                 log_warning("HA: the failover of node %s has no task: %s", name, s.node ? err.text : "out of memory");
@@ -123,11 +123,8 @@ static FailoverTask *begin(Core *c, const HaView *v, int node)
                 task_log(s.task, "%5.1f s  Corosync has dropped node %s, which takes it about %.1f s", 0.0, name,
                          (double) s.detection_ms / 1000);
         }
-        if (VEC_PUSH(&failover_tasks, s) >= 0)
-                return &failover_tasks.items[failover_tasks.n - 1];
-        (void) error_oom(&err);
-        finish(&s, &err);
-        return NULL;
+        VEC_APPEND(&failover_tasks, s);
+        return &failover_tasks.items[failover_tasks.n - 1];
 }
 
 static FailoverTask *get_failover_task(Core *c, const HaView *v, int node)
@@ -147,8 +144,10 @@ static Fate *get_fate(FailoverTask *s, const char *id)
         VEC_EACH (f, &s->fates)
                 if (!f->state && str_eq(f->id, id))
                         return f;
-        if ((fate.id = strdup(id)) && VEC_PUSH(&s->fates, fate) >= 0)
+        if ((fate.id = xstrdup(id))) {
+                VEC_APPEND(&s->fates, fate);
                 return &s->fates.items[s->fates.n - 1];
+        }
         free(fate.id);
         return NULL;
 }
@@ -221,8 +220,10 @@ static const char *follow_resource(const FailoverTask *s, Fate *f, const HaView 
         explain(s, f, v, i, d->statuses[i]);
         if (r->state == HA_STATE_FENCE || r->state == HA_STATE_RECOVERY)
                 return NULL;
-        if (!str_eq(f->node, owner) && str_set(&f->node, owner) >= 0)
+        if (!str_eq(f->node, owner)) {
+                str_assign(&f->node, owner);
                 f->placed_ms = log_progress(s, "%s belongs to node %s", f->id, owner);
+        }
         f->has_failed = r->state == HA_STATE_ERROR;
         if (r->state == HA_STATE_STARTED && ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING)
                 f->running_ms = log_progress(s, "%s runs on node %s", f->id, owner);

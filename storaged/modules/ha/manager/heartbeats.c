@@ -3,9 +3,10 @@
 
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "cluster/watch.h"
-#include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 #define ECHO_USEC USEC_PER_SEC
 #define PAUSE_USEC (10 * USEC_PER_MSEC)
@@ -21,9 +22,9 @@ static int receive(int fd, json_object *heard)
 
                 if (n <= 0)
                         return n < 0 && errno == EAGAIN ? 0 : -ECONNRESET;
-                if (json_parse(text, (size_t) n, &packet) >= 0 && json_get_string(packet, "node") &&
-                    json_add(heard, json_get_string(packet, "node"), json_object_get(json_get(packet, "beat"))) < 0)
-                        return -ENOMEM;
+                if (json_parse(text, (size_t) n, &packet) >= 0 && json_get_string(packet, "node"))
+                        json_set_or_null(heard, json_get_string(packet, "node"),
+                                         json_object_get(json_get(packet, "beat")));
         }
 }
 
@@ -31,17 +32,19 @@ bool job_heartbeats_exchange(Job *j, int *fd, json_object *heartbeat, json_objec
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
-        AUTO_JSON *packet = TEXTS("node", c->node);
+        AUTO_JSON *packet = JSON_OBJECT(J_STRING("node", c->node));
         AUTO(freep) char *socket = NULL;
         uint64_t end_usec = now_usec() + ECHO_USEC;
-        int r = json_add(packet, "beat", json_object_get(heartbeat));
+        int r;
 
-        if (*fd < 0 && str_printf(&socket, "%s" WATCH_SOCKET, c->paths.root) >= 0)
+        json_set_or_null(packet, "beat", json_object_get(heartbeat));
+
+        if (*fd < 0) {
+                socket = xasprintf("%s" WATCH_SOCKET, c->paths.root);
+
                 *fd = watch_connect(socket);
-        if (r >= 0)
-                r = *fd < 0 ? *fd
-                            : (int) send(*fd, json_text(packet), strlen(json_text(packet)),
-                                         MSG_DONTWAIT | MSG_NOSIGNAL);
+        }
+        r = *fd < 0 ? *fd : (int) send(*fd, json_text(packet), strlen(json_text(packet)), MSG_DONTWAIT | MSG_NOSIGNAL);
         while (r >= 0 && now_usec() < end_usec) {
                 r = job_sleep(j, PAUSE_USEC, &ignored);
                 if (r == 0)

@@ -30,11 +30,10 @@ static bool has_changes(const HaStore *s, const HaDecision *d)
 static int commit(Job *j, const HaView *read, const HaDecision *d, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView now = { 0 };
-        int r = job_ha_store_lock(j, &now.store, err);
+        int r = TRY(job_ha_store_lock(j, &now.store, err));
         const HaCluster current = { .mode = now.store.mode, .nodes = now.store.nodes, .records = now.store.records };
 
-        if (r < 0 || !ha_store_has_same_policy(&read->store, &now.store) ||
-            !ha_cluster_is_unchanged(&read->cluster, &current))
+        if (!ha_store_has_same_policy(&read->store, &now.store) || !ha_cluster_is_unchanged(&read->cluster, &current))
                 return r;
         (void) fault_point("ha.manager.locked");
         TRY(job_ha_view_write_nodes(j, &now, d, err));

@@ -145,7 +145,7 @@ uint64_t ha_presence_get_cold_start(const Core *c)
 uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
 {
         json_object *o = ha_module_state(c)->presence
-                                 ? json_ensure(ha_module_state(c)->presence->seen, subject, json_object_new_object)
+                                 ? json_ensure(ha_module_state(c)->presence->seen, subject, json_empty_object)
                                  : NULL;
         uint64_t now = now_usec();
 
@@ -179,9 +179,9 @@ static void elect(Core *c)
         p->alive = alive;
 }
 
-static int note_time(HaPresence *p, const char *node, const char *what, uint64_t wall_usec)
+static void note_time(HaPresence *p, const char *node, const char *what, uint64_t wall_usec)
 {
-        return json_add_uint(json_ensure(p->times, node, json_object_new_object), what, wall_usec / USEC_PER_SEC);
+        JSON_SET(json_ensure(p->times, node, json_empty_object), J_UINT(what, wall_usec / USEC_PER_SEC));
 }
 
 /*
@@ -198,16 +198,15 @@ static bool claims_office(json_object *last, json_object *heartbeat)
 }
 
 /* Records a heartbeat. A node's first heartbeat sets no "published" time, as it may come from a file of any age. */
-static int record_heartbeat(HaPresence *p, const char *node, json_object *heartbeat)
+static void record_heartbeat(HaPresence *p, const char *node, json_object *heartbeat)
 {
         if (!json_object_is_type(heartbeat, json_type_object))
-                return 0;
-        if (json_get(p->heartbeats, node) && !json_get_bool(heartbeat, "behind", false) &&
-            note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
-                return -ENOMEM;
+                return;
+        if (json_get(p->heartbeats, node) && !json_get_bool(heartbeat, "behind", false))
+                note_time(p, node, "published", clock_usec(CLOCK_REALTIME));
         JSON_SET(heartbeat, J_UINT("heard", now_usec()),
                  J_BOOL01("claims", claims_office(json_get(p->heartbeats, node), heartbeat)));
-        return json_add(p->heartbeats, node, json_object_get(heartbeat));
+        json_set_or_null(p->heartbeats, node, json_object_get(heartbeat));
 }
 
 static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
@@ -221,9 +220,8 @@ static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
                 if (r < 0 || !heartbeat->data ||
                     json_get_uint(last, "usec", 0) == json_get_uint(heartbeat->data, "usec", 0))
                         continue;
-                if (json_add(p->files, heartbeat->name, json_object_get(heartbeat->data)) < 0 ||
-                    record_heartbeat(p, heartbeat->name, heartbeat->data) < 0)
-                        return error_oom(err);
+                json_set_or_null(p->files, heartbeat->name, json_object_get(heartbeat->data));
+                record_heartbeat(p, heartbeat->name, heartbeat->data);
         }
         return r;
 }
@@ -251,7 +249,7 @@ static bool can_all_hear(const Core *c, const HaPresence *p)
 
 static int send_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
 {
-        AUTO_JSON *self = NULL, *heartbeat = json_object_new_object(), *heard = json_empty_object();
+        AUTO_JSON *self = NULL, *heartbeat = json_empty_object(), *heard = json_empty_object();
         const bool was_hearing = p->is_hearing;
         const Core *c = job_get_core(j);
         const char *last_boot = json_get_string(get_heartbeat(c, c->node), "boot");
@@ -270,8 +268,7 @@ static int send_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
         p->is_hearing = job_heartbeats_exchange(j, &p->fd, heartbeat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
         json_object_object_foreach (heard, node, theirs)
-                if (record_heartbeat(p, node, theirs) < 0)
-                        return error_oom(err);
+                record_heartbeat(p, node, theirs);
         /*
          * The heartbeat file must show whether this node is the manager, because a starting storaged learns that from
          * the files.
@@ -318,14 +315,13 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
         return 0;
 }
 
-static int note_members(Core *c)
+static void note_members(Core *c)
 {
         const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - ha_module_state(c)->presence->read_usec);
 
         MEMBER_EACH (m, c->members)
-                if (m->is_online && note_time(ha_module_state(c)->presence, m->name, "member", read_usec) < 0)
-                        return -ENOMEM;
-        return 0;
+                if (m->is_online)
+                        note_time(ha_module_state(c)->presence, m->name, "member", read_usec);
 }
 
 static int run_round(Job *j, void *data, struct storaged_error *err)
@@ -353,8 +349,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         TRY(send_heartbeat(j, p, err));
         TRY(read_heartbeats(j, p, err));
         p->read_usec = began;
-        if (note_members(c) < 0)
-                return error_oom(err);
+        note_members(c);
         if (p->may_have_missed)
                 p->members_usec = now_usec();
         p->may_have_missed = false;

@@ -35,8 +35,7 @@ static const char *storage_in_trouble(const Core *c, json_object *row)
 
 static int add_to_row(const Core *c, const Inventory *guests, json_object *row)
 {
-        json_object *storages = json_get(row, "storages"),
-                    *affects = json_ensure(row, "affects", json_object_new_array);
+        json_object *storages = json_get(row, "storages"), *affects = json_ensure(row, "affects", json_array);
 
         TRY(guests_add_users(guests, storage_in_trouble(c, row), json_get_string(row, "node"), affects));
         for (size_t i = 0; i < json_count_rows(storages); i++)
@@ -44,7 +43,7 @@ static int add_to_row(const Core *c, const Inventory *guests, json_object *row)
         return 0;
 }
 
-static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
+static void add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
 {
         static const char *const names[] = {
                 [FATE_RESTARTED] = "restarted", [FATE_WAITING] = "waiting", [FATE_STRANDED] = "stranded"
@@ -56,16 +55,18 @@ static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
          * Suggest the command to recover the guest. That applies only to libvirt's guests outside HA, the only ones for
          * which a UUID is passed.
          */
-        if (word &&
-            (str_printf(&action, "pvesm guest recover %s", word) < 0 || json_add_string(row, "action", action) < 0))
-                return -ENOMEM;
+        if (word) {
+                action = xasprintf("pvesm guest recover %s", word);
+                JSON_SET(row, J_STRING("action", action));
+        }
         JSON_SET(row, J_STRING("fate", names[fate]));
-        return json_push(affects, TAKE(row));
+        json_array_append(affects, TAKE(row));
 }
 
 static int add_resource(void *affects, const char *id, const char *name, const char *node, enum guest_fate fate)
 {
-        return add_fate(affects, &(Guest) { .id = (char *) id, .name = (char *) name, .node = (char *) node }, fate);
+        add_fate(affects, &(Guest) { .id = (char *) id, .name = (char *) name, .node = (char *) node }, fate);
+        return 0;
 }
 
 static void note_listed(json_object *listed, const char *id)
@@ -92,7 +93,7 @@ static json_object *list_fates(Job *j, const char *lost)
         INVENTORY_EACH (g, &others) {
                 if (!str_eq(g->node, lost) || g->is_template || json_get(listed, g->id))
                         continue;
-                alloc_check(add_fate(affects, g, FATE_STRANDED) >= 0);
+                add_fate(affects, g, FATE_STRANDED);
                 note_listed(listed, g->id);
         }
         return TAKE(affects);
@@ -128,7 +129,7 @@ void job_affects_describe(Job *j, const char *lost, StrBuf *text)
  */
 static void add_to_offline_nodes(Job *j, json_object *rows)
 {
-        AUTO_JSON *known = json_object_new_object();
+        AUTO_JSON *known = json_empty_object();
 
         JSON_EACH (row, rows) {
                 const char *lost = json_get_string(row, "member");
@@ -136,8 +137,9 @@ static void add_to_offline_nodes(Job *j, json_object *rows)
                 if (!lost || !str_eq(json_get_string(row, "code"), "NODE_OFFLINE") ||
                     !membership_is_quorate(job_get_core(j)->members))
                         continue;
-                if (json_get(known, lost) || json_add_new(known, lost, list_fates(j, lost)) >= 0)
-                        (void) json_add(row, "affects", json_object_get(json_get(known, lost)));
+                if (!json_get(known, lost))
+                        JSON_SET(known, J_VALUE(lost, list_fates(j, lost)));
+                JSON_SET(row, J_VALUE("affects", json_object_get(json_get(known, lost))));
         }
 }
 

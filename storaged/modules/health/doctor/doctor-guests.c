@@ -2,6 +2,7 @@
 /* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
 #include "modules/health/doctor/examination.h"
 
+#include "base/alloc.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/storage/managed.h"
@@ -13,6 +14,7 @@
 #include "modules/guest/volumes.h"
 #include "modules/proxmox/manage.h"
 #include "wire/command-name.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -31,10 +33,10 @@ static json_object *list_storage(Round *round, const char *storage)
 
         if (volids)
                 return volids;
-        volids = json_ensure(round->listed, storage, json_object_new_object);
+        volids = json_ensure(round->listed, storage, json_empty_object);
         (void) job_volume(round->d->job, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, &err);
         for (size_t i = 0; i < json_count_rows(rows); i++)
-                (void) json_add_bool01(volids, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+                JSON_SET(volids, J_BOOL01(json_get_string(json_get_row(rows, i), "volid") ?: "", true));
         return volids;
 }
 
@@ -195,10 +197,10 @@ static const char *explain_missing_lease(const Round *round, const Guest *g, con
 static void check_held(Round *round, const Guest *g, const DiskRef *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) char *storage = strndup(n->volid, strcspn(n->volid, ":"));
+        AUTO(freep) char *storage = xstrndup(n->volid, strcspn(n->volid, ":"));
         AUTO(freep) VolumeRecords *v = NULL;
         const Core *c = round->d->core;
-        const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
+        const StorageConfig *s = core_find_usable(round->d->core, storage, &err);
 
         const bool needs_lease = s && s->is_shared &&
                                  (disk_ref_get_lease(g, n) == DISK_REF_LEASE_TAKE ||
@@ -258,7 +260,7 @@ void check_guests(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO_JSON *listed = json_object_new_object(), *drives = NULL;
+        AUTO_JSON *listed = json_empty_object(), *drives = NULL;
         Round round = { d, listed };
 
         if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE, .is_urgent = true }, &v, &err) < 0) {

@@ -4,6 +4,7 @@
  * rule until a reboot.
  */
 #include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/knock.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
@@ -47,13 +48,13 @@ static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *er
         return 0;
 }
 
-static int add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
+static void add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
 {
         Knock one = { .port = port };
 
         (void) snprintf(one.ip, sizeof(one.ip), "%s", ip);
         VEC_APPEND(&k->all, one);
-        return strlist_adds(&k->nodes, m->name);
+        strlist_append(&k->nodes, m->name);
 }
 
 static int add_migration_knock(Knocks *k, const FencingState *fencing_state, const Member *m, const StrList *networks)
@@ -61,12 +62,16 @@ static int add_migration_knock(Knocks *k, const FencingState *fencing_state, con
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         int r;
 
-        if (networks->n == 0 || networks_have(networks, m->ip))
-                return add_knock(k, m, m->ip, MIGRATION_PORT);
+        if (networks->n == 0 || networks_have(networks, m->ip)) {
+                add_knock(k, m, m->ip, MIGRATION_PORT);
+                return 0;
+        }
         r = strlist_split(&addresses, fencing_state_get_text(fencing_state, m->name, "addresses") ?: "", ",");
         VEC_EACH (ip, &addresses)
-                if (networks_have(networks, *ip))
-                        return add_knock(k, m, *ip, MIGRATION_PORT);
+                if (networks_have(networks, *ip)) {
+                        add_knock(k, m, *ip, MIGRATION_PORT);
+                        return 0;
+                }
         return r;
 }
 
@@ -84,22 +89,22 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
         unsigned port = c->links ? links_get_port(c->links) : 0;
         AUTO(knocks_deinit) Knocks k = { 0 };
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r = migration_networks->n > 0 ? job_fencing_state_load(d->job, &fencing_state, err) : 0;
+        int r;
 
-        if (r < 0)
-                return r;
+        if (migration_networks->n > 0)
+                TRY(job_fencing_state_load(d->job, &fencing_state, err));
         MEMBER_EACH (m, c->members) {
                 if (!m->is_online || m->is_local)
                         continue;
-                if (port > 0 && add_knock(&k, m, m->ip, port) < 0)
-                        return error_oom(err);
-                if (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0)
-                        return error_oom(err);
+                if (port > 0)
+                        add_knock(&k, m, m->ip, port);
+                if (has_dlm)
+                        add_knock(&k, m, m->ip, DLM_PORT);
                 if (domain_has_hook(c) && add_migration_knock(&k, &fencing_state, m, migration_networks) < 0)
                         return error_oom(err);
         }
-        r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;
-        for (size_t i = 0; r >= 0 && i < k.all.n; i++) {
+        r = TRY(k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0);
+        for (size_t i = 0; i < k.all.n; i++) {
                 const Knock *one = &k.all.items[i];
                 const char *node = k.nodes.items[i];
 
@@ -119,13 +124,10 @@ static void check_latency(Doctor *d)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *stats = NULL;
-        const Member *members;
-        size_t n = 0;
 
         if (job_runtime_read(d->job, "stats", "stats.knet.", &stats, &ignored) < 0)
                 return;
-        members = membership_get_members(d->core->members, &n);
-        for (const Member *m = members; m < members + n; m++)
+        MEMBER_EACH (m, d->core->members)
                 for (unsigned link = 0; link < MEMBER_LINKS_MAX && m->is_online; link++) {
                         const char *usec = runtime_get(stats, "stats.knet.node%u.link%u.latency_ave", m->id, link);
                         unsigned long ms = strtoul(usec ?: "0", NULL, 10) / 1000;

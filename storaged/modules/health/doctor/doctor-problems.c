@@ -8,12 +8,12 @@
 #include "modules/health/doctor/problem-views.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/monitor.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static void add_problem(Doctor *d, const Problem *p)
 {
-        if (json_push(d->rows, problem_to_json(p, d->node)) < 0)
-                (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
+        json_array_append(d->rows, problem_to_json(p, d->node));
 }
 
 static bool is_doctor_check(const char *name)

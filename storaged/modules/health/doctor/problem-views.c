@@ -69,10 +69,9 @@ int job_list_problems(Job *j, json_object **ret, struct storaged_error *err)
 
         refresh_status(j, NULL, false);
         TRY(problems_find(&list, modules_get_problem_checks(), err));
-        *ret = json_object_new_array();
+        *ret = json_array();
         PROBLEMS_EACH (p, &list)
-                if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
-                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                json_array_append(*ret, problem_to_json(p, list.core->node));
         return 0;
 }
 
@@ -85,7 +84,8 @@ static int add_finding(json_object *findings, const Problem *p)
         JSON_SET(row, J_STRING("code", p->code), J_STRING("severity", severity_to_string(p->severity)));
         if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
                 return -ENOMEM;
-        return json_add_bool01(row, "repairable", false);
+        JSON_SET(row, J_BOOL01("repairable", false));
+        return 0;
 }
 
 static bool is_among(json_object *findings, size_t n, const Problem *p)
@@ -129,7 +129,7 @@ int job_storage_health(Job *j, const char *storage, json_object **ret, struct st
                 return explain_failure(&list, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         if (!findings)
-                findings = json_object_new_array();
+                findings = json_array();
         n_own = json_count_rows(findings);
         PROBLEMS_EACH (p, &list) {
                 /* Skip the plugin's cached findings, because it has just returned fresh ones. */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/macro.h"
 #include "modules/health/doctor/examination.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define RUNS_MAX 2 /* parallel runs of the doctor; two, so that one slow run delays no other caller */
@@ -93,11 +94,10 @@ void doctor_run_own(Core *c, reply_fn fn, void *userdata)
 
 json_object *doctor_clock_to_json(void)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
         double now = (double) clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
 
-        if (!o || json_add(o, "time", json_object_new_double(now)) < 0 ||
-            json_add_string(o, "version", STORAGED_VERSION) < 0)
-                return NULL;
+        JSON_SET(o, J_VALUE("time", json_checked(json_object_new_double(now))));
+        JSON_SET(o, J_STRING("version", STORAGED_VERSION));
         return TAKE(o);
 }

@@ -82,10 +82,9 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         const Member *members;
         size_t n = 0;
-        int r = load_own(job_get_core(j), list, err);
+        int r = 0;
 
-        if (r < 0)
-                return r;
+        TRY(load_own(job_get_core(j), list, err));
         doctor_ask_nodes(j, "/work", &answers);
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
@@ -101,11 +100,9 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
                         r = add_node(list, members[i].name,
                                      MSG(OFFLINE_OWN_JOURNALS_CANNOT_READ,
                                          "it is offline, so its own journals can't be read"));
-        r = r < 0 ? error_oom(err) : job_in_io_thread(j, load_shared, list, err);
-        for (size_t i = 0; r >= 0 && i < list->n; i++)
+        TRY(r < 0 ? error_oom(err) : job_in_io_thread(j, load_shared, list, err));
+        for (size_t i = 0; i < list->n; i++)
                 check_task(j, &list->items[i]);
-        if (r < 0)
-                return r;
         return job_check_stop(j, err);
 }
 

@@ -8,6 +8,7 @@
  */
 #include "modules/health/monitor/alarms.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/macro.h"
@@ -45,8 +46,8 @@ int alarms_init(Monitor *m)
         /* If the record can't be read, the alarms are simply raised again. */
         (void) record_load(&m->core->paths, &local_alarms_record_kind, NULL, &record, NULL);
         a->local = ledger_from_record(record);
-        a->shared = json_object_new_object();
-        return a->local && a->shared ? 0 : -ENOMEM;
+        a->shared = json_empty_object();
+        return a->local ? 0 : -ENOMEM;
 }
 
 void alarms_deinit(Alarms *a)
@@ -63,7 +64,7 @@ bool alarms_are_open(const Alarms *a)
 
 json_object *alarms_to_json(const Monitor *m)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         if (ledger_list(m->alarms->local, rows) < 0 || ledger_list(m->alarms->shared, rows) < 0)
                 return NULL;
@@ -87,7 +88,7 @@ static void log_missing(json_object *these, json_object *from, int level, const 
  */
 static void replace(Monitor *m, json_object **ledger, json_object *old, json_object *new)
 {
-        AUTO_JSON *before = json_object_new_array(), *after = json_object_new_array();
+        AUTO_JSON *before = json_array(), *after = json_array();
 
         log_missing(new, old, LOG_WARNING, "raised");
         log_missing(old, new, LOG_INFO, "ended");
@@ -140,11 +141,9 @@ static void saving_done(OffloadJob *work)
 
 static void save_local(Monitor *m)
 {
-        Saving *s = calloc(1, sizeof(*s));
+        Saving *s = xcalloc(1, sizeof(*s));
         int r;
 
-        if (!s)
-                return;
         s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
         r = json_object_deep_copy(m->alarms->local, &s->ledger, NULL) < 0
                     ? -ENOMEM
@@ -254,7 +253,7 @@ typedef struct Findings {
         json_object *suspects;
 } Findings;
 
-static int suspect(Findings *f, Problems *list, const Problem *p)
+static void suspect(Findings *f, Problems *list, const Problem *p)
 {
         const Monitor *m = health_module_state(list->core)->monitor;
         const ProblemAlarm *a = &p->alarm;
@@ -266,23 +265,22 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
 
         problem_format_alarm_id(p, node, id);
         since = json_get_uint(m->alarms->suspects, id, now);
-        if (json_add_uint(f->suspects, id, since) < 0)
-                return -ENOMEM;
+        JSON_SET(f->suspects, J_UINT(id, since));
         if (!a->is_immediate && now - since < m->config.delay_s * USEC_PER_SEC) {
                 problem_undecided(list, id, NULL);
-                return 0;
+                return;
         }
         to = a->is_isolated || !membership_is_cluster(m->core->members) || json_get(m->alarms->local, id) ? f->local
                                                                                                           : f->shared;
         if (json_get(to, id) && !is_error)
-                return 0;
+                return;
         finding = JSON_OBJECT(J_STRING("code", a->name), J_STRING("object", problem_get_alarm_object(p, node)),
                               J_STRING("severity", is_error ? "error" : "warning"),
                               J_STRING("summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)),
                               J_IF(!a->is_shared, J_STRING("owner", node)));
         if (!a->is_of_node) /* such an alarm stands for several objects */
                 problem_add_objects(p, finding);
-        return json_add(to, id, finding);
+        JSON_SET(to, J_VALUE(id, finding));
 }
 
 /* Reads the forecasts of nearly full storages, which are not in memory after a restart. */
@@ -324,17 +322,16 @@ static int make_report(Findings *f, Problems *list)
         size_t n;
         const Member *members = membership_get_members(membership, &n);
 
-        *f = (Findings) { .local = json_object_new_object(),
-                          .shared = json_object_new_object(),
-                          .suspects = json_object_new_object(),
+        *f = (Findings) { .local = json_empty_object(),
+                          .shared = json_empty_object(),
+                          .suspects = json_empty_object(),
                           .is_quorate = membership_is_settled(membership) && membership_is_quorate(membership) };
-        f->report = (Report) { .node = list->core->node, .now = time(NULL), .members = json_object_new_object() };
+        f->report = (Report) { .node = list->core->node, .now = time(NULL), .members = json_empty_object() };
         for (size_t i = 0; i < n; i++)
-                if (json_add_bool01(f->report.members, members[i].name, members[i].is_online) < 0)
-                        return -ENOMEM;
+                JSON_SET(f->report.members, J_BOOL01(members[i].name, members[i].is_online));
         PROBLEMS_EACH (p, list)
-                if (p->alarm.name && suspect(f, list, p) < 0)
-                        return -ENOMEM;
+                if (p->alarm.name)
+                        suspect(f, list, p);
         f->report.unknown = TAKE(list->unknown);
         f->report.elsewhere = TAKE(list->elsewhere);
         return list->has_failed || !f->local || !f->shared ? -ENOMEM : 0;
@@ -388,9 +385,9 @@ static int merge_and_claim(json_object *ledger, void *data)
         Update *u = data;
 
         json_object_put(u->outbox);
-        u->outbox = json_object_new_array();
+        u->outbox = json_array();
         u->report.now = time(NULL);
-        u->n_left_out = u->outbox ? ledger_merge(ledger, &u->report) : -ENOMEM;
+        u->n_left_out = ledger_merge(ledger, &u->report);
         if (u->n_left_out < 0)
                 return u->n_left_out;
         if (!u->may_send || !u->monitor->is_config_known)
@@ -428,11 +425,11 @@ static void send_all(Job *j, json_object *outbox)
                 if (strlist_has(&failed, name))
                         continue;
                 if (job_deliver(j, target, json_get_string(item, "event"), json_get(item, "alarm"), &err) >= 0) {
-                        (void) json_add_bool01(item, "is_sent", true);
+                        JSON_SET(item, J_BOOL01("is_sent", true));
                         continue;
                 }
                 log_warning("%s", err.text);
-                (void) strlist_adds(&failed, name);
+                strlist_append(&failed, name);
         }
 }
 
@@ -464,10 +461,9 @@ int job_alarms_update(Job *j, bool may_send, struct storaged_error *err)
         int r = run_checks(j, &f, err);
 
         f.may_send = may_send;
-        if (r >= 0)
-                r = update_ledger(j, &f, true, err);
         if (r < 0)
                 return r;
+        TRY(update_ledger(j, &f, true, err));
         a->write_error.code = 0;
         if (f.is_quorate && membership_is_cluster(c->members) && a->read_error.code == 0)
                 r = update_ledger(j, &f, false, err);

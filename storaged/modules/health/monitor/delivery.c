@@ -46,11 +46,9 @@ int delivery_init(Delivery *d, const char *worker_path)
 {
         const char *slash = strrchr(worker_path, '/');
 
-        d->failures = json_object_new_object();
-        if (!d->failures)
-                return -ENOMEM;
-        return str_printf(&d->helper_path, "%.*sstoraged-notify", slash ? (int) (slash + 1 - worker_path) : 0,
-                          worker_path);
+        d->failures = json_empty_object();
+        d->helper_path = xasprintf("%.*sstoraged-notify", slash ? (int) (slash + 1 - worker_path) : 0, worker_path);
+        return 0;
 }
 
 bool delivery_has_failures(const Delivery *d)
@@ -124,7 +122,7 @@ static json_object *message_new(Job *j, const char *event, json_object *alarm)
 static Sending *sending_new(Job *j, json_object *target, const char *event, json_object *alarm)
 {
         const Core *c = job_get_core(j);
-        AUTO(sending_freep) Sending *s = calloc(1, sizeof(*s));
+        AUTO(sending_freep) Sending *s = xcalloc(1, sizeof(*s));
         AUTO_JSON *message = message_new(j, event, alarm);
         const char *script = json_get_string(target, "path"), *text = message ? json_text(message) : NULL;
         AUTO(strbuf_deinit) StrBuf renamed = STRBUF_INIT;
@@ -133,14 +131,14 @@ static Sending *sending_new(Job *j, json_object *target, const char *event, json
                 command_name_replace(&renamed, text, strlen(text), false);
                 text = strbuf_error(&renamed) < 0 ? NULL : renamed.data;
         }
-        if (!s || !text)
+        if (!text)
                 return NULL;
         s->delivery = health_module_state(c)->monitor->delivery;
-        s->program = strdup(script ? script : s->delivery->helper_path);
+        s->program = xstrdup(script ? script : s->delivery->helper_path);
         if (script)
-                s->input = strdup(text);
+                s->input = xstrdup(text);
         else
-                (void) str_printf(&s->input, "{\"target\":%s,\"message\":%s}", json_text(target), text);
+                s->input = xasprintf("{\"target\":%s,\"message\":%s}", json_text(target), text);
         return s->program && s->input ? TAKE(s) : NULL;
 }
 
@@ -158,11 +156,12 @@ static int add_proxy(Job *j, Sending *s)
                 (void) json_object_put(s->delivery->options);
                 s->delivery->options = options;
         }
-        if (json_parse(s->input, strlen(s->input), &input) < 0 ||
-            json_add_text(input, "proxy", json_get_string(s->delivery->options, "http_proxy")) < 0)
+        if (json_parse(s->input, strlen(s->input), &input) < 0)
                 return -ENOMEM;
+        JSON_SET(input, J_TEXT("proxy", json_get_string(s->delivery->options, "http_proxy")));
         free(TAKE(s->input));
-        return str_printf(&s->input, "%s", json_text(input));
+        s->input = xasprintf("%s", json_text(input));
+        return 0;
 }
 
 /* Records since when a target has been failing. If memory is short, the failure is only logged. */
@@ -171,7 +170,7 @@ static void note_result(Delivery *d, const char *name, int result)
         if (result >= 0)
                 json_object_object_del(d->failures, name);
         else if (result != -ECANCELED && !json_get(d->failures, name))
-                (void) json_add_int(d->failures, name, time(NULL));
+                JSON_SET(d->failures, J_INT(name, time(NULL)));
 }
 
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
@@ -203,8 +202,7 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
                 return error_set(err, -EINVAL,
                                  MSG(NOTIFICATION_TARGET_CANNOT_USED, "notification target '%s' can't be used: %s"),
                                  json_get_string(target, "name"), json_get_string(target, "error"));
-        if (json_add_int(alarm, "since", time(NULL)) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(alarm, J_INT("since", time(NULL)));
         return job_deliver(j, target, "test", alarm, err);
 }
 

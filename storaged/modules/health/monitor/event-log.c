@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "wire/json.h"
@@ -31,9 +32,9 @@ int event_type_from_name(const char *name)
 
 EventLog *event_log_new(void)
 {
-        EventLog *l = calloc(1, sizeof(*l));
+        EventLog *l = xcalloc(1, sizeof(*l));
 
-        if (l && getrandom(&l->epoch, sizeof(l->epoch), GRND_NONBLOCK) != sizeof(l->epoch))
+        if (getrandom(&l->epoch, sizeof(l->epoch), GRND_NONBLOCK) != sizeof(l->epoch))
                 l->epoch = clock_usec(CLOCK_REALTIME);
         return l;
 }

@@ -15,6 +15,7 @@
 #include "core/job/task.h"
 #include "modules/health/monitor/relay.h"
 #include "modules/health/monitor/state.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -82,8 +83,6 @@ int events_open(Monitor *m)
         if (m->events->log)
                 return 0;
         m->events->log = event_log_new();
-        if (!m->events->log)
-                return -ENOMEM;
         timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_heartbeat, m);
         events_check_rights(m);
         m->events->on_open(m);
@@ -122,18 +121,19 @@ void events_publish(Monitor *m, EventType type, const StrBuf *data)
         if (!m->events->log)
                 return;
         if (!data)
-                o = json_object_new_object();
+                o = json_empty_object();
         else if (strbuf_error(data) >= 0)
                 (void) json_parse(data->data, data->len, &o);
-        events_add(m, type, json_add_string(o, "node", m->core->node) < 0 ? NULL : o, !is_seen_everywhere);
+        if (o)
+                JSON_SET(o, J_STRING("node", m->core->node));
+        events_add(m, type, o, !is_seen_everywhere);
 }
 
 void events_reset(Monitor *m, const char *node, const char *reason)
 {
-        AUTO_JSON *o = json_object_new_object();
-        bool is_complete = json_add_string(o, "node", node) >= 0 && json_add_string(o, "reason", reason) >= 0;
+        AUTO_JSON *o = JSON_OBJECT(J_STRING("node", node), J_STRING("reason", reason));
 
-        events_add(m, EVENT_RESET, is_complete ? o : NULL, false);
+        events_add(m, EVENT_RESET, o, false);
 }
 
 /* --- publishing events when tasks, locks, volumes or cluster members change */

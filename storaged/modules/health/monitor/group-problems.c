@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/background-task.h"
 #include "core/storage/group.h"
@@ -26,7 +27,7 @@
 /* --- finding the volumes that two nodes have open */
 
 /* Reports a volume that is open on two nodes, unless it is being migrated or is a shared disk. */
-static int add_open_twice(Job *j, const char *storage, const char *lv, const char *other, json_object *rows)
+static void add_open_twice(Job *j, const char *storage, const char *lv, const char *other, json_object *rows)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *records = NULL;
@@ -35,14 +36,13 @@ static int add_open_twice(Job *j, const char *storage, const char *lv, const cha
         json_object *row;
 
         if (volname_parse_leased(STORAGED_NAMING_LVM, lv, &name, NULL) < 0)
-                return 0;
+                return;
         volid = xasprintf("%s:%s", storage, lv);
         if (job_read_records(j, volid, &records, &err) >= 0 &&
             (records->is_shared_disk || volume_is_migrating(records)))
-                return 0;
+                return;
         row = json_push_object(rows);
-        JSON_SET(row, J_STRING("volume", volid));
-        return json_add_string(row, "node", other);
+        JSON_SET(row, J_STRING("volume", volid), J_STRING("node", other));
 }
 
 /*
@@ -63,11 +63,11 @@ static int compare_open(Job *j, const char *storage, const char *vg, const StrLi
                 if (json_get_uint(row, "open", 0) == 0)
                         continue;
                 if (all.n == 0)
-                        r = job_group_ask_active(j, vg, (const char *const *) nodes->items, &all, &err);
-                for (size_t k = 0; r >= 0 && k < all.n; k++) {
+                        TRY(job_group_ask_active(j, vg, (const char *const *) nodes->items, &all, &err));
+                for (size_t k = 0; k < all.n; k++) {
                         is_complete &= all.items[k].data != NULL;
                         if (!all.items[k].is_local && group_is_open(&all.items[k], lv))
-                                r = add_open_twice(j, storage, lv, all.items[k].node, rows);
+                                add_open_twice(j, storage, lv, all.items[k].node, rows);
                 }
         }
         if (r < 0)
@@ -86,8 +86,8 @@ static int find_open_twice(Job *j, const char *storage, json_object *rows)
         if (!s || !storage_config_is_enabled_on(s, c->node) || !unleased_can_be_active(c, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        r = sharing_list_nodes(c, s, &nodes);
-        return r < 0 || nodes.n < 2 ? r : compare_open(j, storage, vg, &nodes, rows);
+        r = TRY(sharing_list_nodes(c, s, &nodes));
+        return nodes.n < 2 ? r : compare_open(j, storage, vg, &nodes, rows);
 }
 
 static int read_all(Job *j, void *data, struct storaged_error *err)
@@ -101,8 +101,8 @@ static const BackgroundTask open_volumes_background_task = { "read", "open volum
 
 static void read_storage(Job *j, const char *storage)
 {
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? find_open_twice(j, storage, rows) : -ENOMEM;
+        AUTO_JSON *rows = json_array();
+        int r = find_open_twice(j, storage, rows);
         Core *c = job_get_core(j);
         WatchedStorage *w = c->is_stopping ? NULL : storage_watch_find(health_module_state(c)->monitor, storage);
         bool has_changed;
@@ -130,7 +130,7 @@ void job_open_volumes_read(Job *j, const char *storage)
                 const StorageConfig *s = c->config->storages[i];
 
                 if (storage_get_volume_group(s) && (!storage || str_eq(s->id, storage)))
-                        (void) strlist_adds(&ids, s->id); /* after a failure, the storage's last result stays */
+                        strlist_append(&ids, s->id); /* after a failure, the storage's last result stays */
         }
         for (size_t i = 0; i < ids.n && !c->is_stopping; i++)
                 read_storage(j, ids.items[i]);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
@@ -65,7 +66,7 @@ static int read_series(const char *path, Series *ret)
 
 static int write_changes(const char *path, const Series *old, const Series *new)
 {
-        AUTO(freep) char *dir = strndup(path, (size_t) (strrchr(path, '/') - path));
+        AUTO(freep) char *dir = xstrndup(path, (size_t) (strrchr(path, '/') - path));
         AUTO(closep) int fd = -EBADF;
 
         if (dir && old->format == 0)
@@ -107,11 +108,11 @@ static void format_forecast(const FileWork *work, StrBuf *to)
 
 static void file_run(OffloadJob *work)
 {
-        AUTO(freep) Series *old = calloc(1, sizeof(*old)), *series = malloc(sizeof(*series));
+        AUTO(freep) Series *old = xcalloc(1, sizeof(*old)), *series = malloc(sizeof(*series));
         int64_t now = time(NULL);
         FileWork *f = work->userdata;
 
-        f->error = old && series ? read_series(f->path, old) : -ENOMEM;
+        f->error = series ? read_series(f->path, old) : -ENOMEM;
         if (f->error < 0)
                 return;
         *series = *old;
@@ -290,15 +291,13 @@ static void prune_done(OffloadJob *work)
 void history_prune(Monitor *m)
 {
         const Config *config = m->core->config;
-        Pruning *p = calloc(1, sizeof(*p));
+        Pruning *p = xcalloc(1, sizeof(*p));
         int r;
 
-        if (!p)
-                return;
         p->work = (OffloadJob) { .run = prune_run, .done = prune_done, .userdata = p };
         r = record_directory(&m->core->paths, &history_record_kind, &p->dir);
         for (size_t i = 0; i < config->n_storages && r >= 0; i++)
-                r = strlist_adds(&p->defined, config->storages[i]->id);
+                strlist_append(&p->defined, config->storages[i]->id);
         if (r < 0 || history_submit(m, &p->work) < 0)
                 prune_done(&p->work);
 }

@@ -57,19 +57,19 @@ static bool is_of(const DeadLease *l, const DeadHolder *h)
         return str_eq(l->node, h->node) && volid_is_on(l->volume, h->storage);
 }
 
-static int count(DeadHolders *h, const DeadLease *l)
+static void count(DeadHolders *h, const DeadLease *l)
 {
         DeadHolder new = { .n_volumes = 1, .is_member = l->is_member };
 
         VEC_EACH (holder, &h->found)
                 if (is_of(l, holder)) {
                         holder->n_volumes++;
-                        return 0;
+                        return;
                 }
         (void) snprintf(new.node, sizeof(new.node), "%s", l->node);
         (void) snprintf(new.storage, sizeof(new.storage), "%.*s", (int) strcspn(l->volume, ":"), l->volume);
         (void) snprintf(new.volume, sizeof(new.volume), "%s", l->volume);
-        return VEC_PUSH(&h->found, new);
+        VEC_APPEND(&h->found, new);
 }
 
 /*
@@ -83,7 +83,7 @@ static void recount(Monitor *m)
 
         memset(&h->found, 0, sizeof(h->found));
         VEC_EACH (l, &h->leases)
-                (void) count(h, l); /* if memory is short, the lease is left out */
+                count(h, l); /* if memory is short, the lease is left out */
         if (old.found.n == h->found.n &&
             (old.found.n == 0 || memcmp(old.found.items, h->found.items, old.found.n * sizeof(DeadHolder)) == 0))
                 return;
@@ -194,11 +194,13 @@ static int recheck_next(Job *j, Monitor *m, struct storaged_error *err)
         DeadHolders *h = m->holders;
         int r;
 
-        VEC_EACH (l, &h->leases)
-                if (l->needs_recheck && !copy.volume && str_set(&copy.volume, l->volume) >= 0) {
+        VEC_EACH (l, &h->leases) {
+                if (l->needs_recheck && !copy.volume) {
+                        str_assign(&copy.volume, l->volume);
                         memcpy(copy.node, l->node, sizeof(copy.node));
                         l->needs_recheck = false;
                 }
+        }
         if (!copy.volume)
                 return 0;
         r = TRY(job_held_is_by(j, copy.volume, copy.node, err));
@@ -216,11 +218,9 @@ static int read_leases(Job *j, void *data, struct storaged_error *err)
         const Core *c = job_get_core(j);
         Monitor *m = health_module_state(c)->monitor;
         DeadHolders *h = m->holders;
-        int r = h->changes_read != h->changes ? read_all(j, m, err) : 0;
+        int r = TRY(h->changes_read != h->changes ? read_all(j, m, err) : 0);
 
         (void) data;
-        if (r < 0)
-                return r;
         if (!watch_is_told(c->watch))
                 flag_first_leases(h, NULL);
         do
@@ -257,8 +257,8 @@ void dead_holders_recheck(Monitor *m, const char *name)
 {
         DeadHolders *h = m->holders;
 
-        if (h->n_scans > 0 && strlist_adds(&h->changed, name) < 0)
-                dead_holders_request(m);
+        if (h->n_scans > 0)
+                strlist_append(&h->changed, name);
         if (flag_for_recheck(h, name))
                 background_task_schedule(m->core, &holders_background_task, DEBOUNCE_USEC);
 }

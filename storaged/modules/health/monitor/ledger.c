@@ -11,7 +11,6 @@
 #include <errno.h>
 
 #include "base/macro.h"
-#include "base/try.h"
 #include "core/problem/problem.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
@@ -33,7 +32,7 @@ static bool is_well_formed(json_object *alarm)
 json_object *ledger_from_record(json_object *record)
 {
         if (!record)
-                return json_object_new_object();
+                return json_empty_object();
         json_object_object_foreach (record, id, alarm) {
                 if (!is_well_formed(alarm))
                         json_object_object_del(record, id);
@@ -62,12 +61,11 @@ bool ledger_has_open(json_object *ledger)
 }
 
 /* Adds the members of `from` that `keys` lists to `to`, by reference. `keys` ends with NULL. */
-static int copy_members(json_object *to, json_object *from, const char *const *keys)
+static void copy_members(json_object *to, json_object *from, const char *const *keys)
 {
         for (; *keys; keys++)
-                if (json_get(from, *keys) && json_add(to, *keys, json_object_get(json_get(from, *keys))) < 0)
-                        return -ENOMEM;
-        return 0;
+                if (json_get(from, *keys))
+                        json_set_or_null(to, *keys, json_object_get(json_get(from, *keys)));
 }
 
 /* Release 0.6.0 stored no objects with an alarm. For these kinds of its alarms, "object" is a storage or a guest. */
@@ -85,28 +83,27 @@ static const char *find_key_of_old_object(const char *code)
         return NULL;
 }
 
-static int copy_objects(json_object *row, json_object *alarm)
+static void copy_objects(json_object *row, json_object *alarm)
 {
         const char *old_key = find_key_of_old_object(json_get_string(alarm, "code"));
 
         if (old_key)
                 JSON_SET(row, J_STRING(old_key, json_get_string(alarm, "object")));
-        return copy_members(row, alarm, problem_object_keys);
+        copy_members(row, alarm, problem_object_keys);
 }
 
 static json_object *row_new(const char *id, json_object *alarm)
 {
         static const char *const keys[] = { "code", "object", "severity", "summary", "since", "acknowledged", NULL };
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
         json_object_iter i;
 
         JSON_SET(row, J_STRING("id", id));
-        if (copy_members(row, alarm, keys) < 0 || copy_objects(row, alarm) < 0)
-                return NULL;
+        copy_members(row, alarm, keys);
+        copy_objects(row, alarm);
         JSON_SET(row, J_VALUE("nodes", json_array()));
         json_object_object_foreachC (json_get(alarm, "nodes"), i) {
-                if (json_push(json_get(row, "nodes"), json_object_new_string(i.key)) < 0)
-                        return NULL;
+                json_array_append(json_get(row, "nodes"), json_string(i.key));
         }
         return TAKE(row);
 }
@@ -114,19 +111,19 @@ static json_object *row_new(const char *id, json_object *alarm)
 int ledger_list(json_object *ledger, json_object *rows)
 {
         json_object_object_foreach (ledger, id, alarm) {
-                if (is_open(alarm) && json_push(rows, row_new(id, alarm)) < 0)
-                        return -ENOMEM;
+                if (is_open(alarm))
+                        json_array_append(rows, row_new(id, alarm));
         }
         return 0;
 }
 
 /* Adds `key`: {`what`: `value`, "time": now}. */
-static int add_stamp(json_object *to, const char *key, const char *what, const char *value, int64_t now)
+static void add_stamp(json_object *to, const char *key, const char *what, const char *value, int64_t now)
 {
-        AUTO_JSON *stamp = json_object_new_object();
+        AUTO_JSON *stamp = json_empty_object();
 
         JSON_SET(stamp, J_STRING(what, value), J_INT("time", now));
-        return json_add(to, key, TAKE(stamp));
+        JSON_SET(to, J_VALUE(key, TAKE(stamp)));
 }
 
 /*
@@ -146,7 +143,9 @@ int ledger_acknowledge(json_object *ledger, const char *id, const char *user, in
 
         if (!is_open(alarm))
                 return -ENOENT;
-        return json_get(alarm, "acknowledged") ? 0 : add_stamp(alarm, "acknowledged", "user", user, now);
+        if (!json_get(alarm, "acknowledged"))
+                add_stamp(alarm, "acknowledged", "user", user, now);
+        return 0;
 }
 
 /* --- merging a node's findings into the alarms */
@@ -207,7 +206,7 @@ static void renew(json_object *alarm)
         }
 }
 
-static int confirm(json_object *alarm, json_object *finding, const Report *report)
+static void confirm(json_object *alarm, json_object *finding, const Report *report)
 {
         static const char *const keys[] = { "code", "object", "owner", "severity", "summary", NULL };
         bool is_new = !is_open(alarm), is_error = str_eq(json_get_string(finding, "severity"), "error"),
@@ -216,27 +215,25 @@ static int confirm(json_object *alarm, json_object *finding, const Report *repor
         if (is_news) {
                 renew(alarm);
                 json_object_object_del(alarm, "ended");
-                if (json_add_bool01(alarm, "was_error", is_error) < 0 ||
-                    (is_new && json_add_int(alarm, "since", report->now) < 0))
-                        return -ENOMEM;
+                JSON_SET(alarm, J_BOOL01("was_error", is_error));
+                if (is_new)
+                        JSON_SET(alarm, J_INT("since", report->now));
         }
         if (is_news || is_first_reporter(alarm, report)) {
                 for (const char *const *key = problem_object_keys; *key; key++)
                         json_object_object_del(alarm, *key);
-                TRY(copy_members(alarm, finding, keys));
-                TRY(copy_members(alarm, finding, problem_object_keys));
+                copy_members(alarm, finding, keys);
+                copy_members(alarm, finding, problem_object_keys);
         }
-        return json_add_int(json_get(alarm, "nodes"), report->node, 1);
+        JSON_SET(json_get(alarm, "nodes"), J_INT(report->node, 1));
 }
 
-static int add_alarm(json_object *ledger, const char *id)
+static void add_alarm(json_object *ledger, const char *id)
 {
-        AUTO_JSON *alarm = json_object_new_object();
+        AUTO_JSON *alarm = JSON_OBJECT(J_VALUE("nodes", json_empty_object()));
 
-        if (json_add_new(alarm, "nodes", json_object_new_object()) < 0 ||
-            json_add_new(alarm, "sent", json_object_new_object()) < 0)
-                return -ENOMEM;
-        return json_add(ledger, id, TAKE(alarm));
+        JSON_SET(alarm, J_VALUE("sent", json_empty_object()));
+        JSON_SET(ledger, J_VALUE(id, TAKE(alarm)));
 }
 
 /*
@@ -262,16 +259,18 @@ int ledger_merge(json_object *ledger, const Report *report)
         json_object_object_foreachC (report->found, i) {
                 bool is_known = json_get(ledger, i.key);
 
-                if (!is_known && !has_space(ledger, json_get_string(i.val, "code")))
+                if (!is_known && !has_space(ledger, json_get_string(i.val, "code"))) {
                         n_left_out++;
-                else if ((!is_known && add_alarm(ledger, i.key) < 0) ||
-                         confirm(json_get(ledger, i.key), i.val, report) < 0)
-                        return -ENOMEM;
+                } else {
+                        if (!is_known)
+                                add_alarm(ledger, i.key);
+                        confirm(json_get(ledger, i.key), i.val, report);
+                }
         }
         json_object_object_foreachC (ledger, i) {
                 withdraw(i.key, i.val, report);
-                if (!is_open(i.val) && !json_get(i.val, "ended") && json_add_int(i.val, "ended", report->now) < 0)
-                        return -ENOMEM;
+                if (!is_open(i.val) && !json_get(i.val, "ended"))
+                        JSON_SET(i.val, J_INT("ended", report->now));
         }
         return n_left_out;
 }
@@ -334,8 +333,10 @@ int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *
                     seconds_from(claim, "time", report->now) < LEDGER_CLAIM_S)
                         continue;
                 n = add_due(id, alarm, report, config, outbox);
-                if (n < 0 || (n > 0 && add_stamp(alarm, "claim", "node", report->node, report->now) < 0))
+                if (n < 0)
                         return -ENOMEM;
+                if (n > 0)
+                        add_stamp(alarm, "claim", "node", report->node, report->now);
                 if (n == 0 && !is_open(alarm))
                         json_object_object_del(ledger, id);
         }
@@ -357,8 +358,8 @@ int ledger_reconcile(json_object *ledger, const Report *report, json_object *out
                         continue;
                 if (str_eq(event, "ended"))
                         json_object_object_del(sent, target);
-                else if (add_stamp(sent, target, "event", is_outdated ? NULL : event, report->now) < 0)
-                        return -ENOMEM;
+                else
+                        add_stamp(sent, target, "event", is_outdated ? NULL : event, report->now);
         }
         return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/health/monitor/monitor.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "cluster/watch.h"
@@ -29,10 +30,8 @@ static Monitor *monitor_new(void)
                 Rounds rounds;
                 Alarms alarms;
                 Delivery delivery;
-        } *all = calloc(1, sizeof(*all));
+        } *all = xcalloc(1, sizeof(*all));
 
-        if (!all)
-                return NULL;
         all->monitor = (Monitor) { .storages = &all->storages,
                                    .holders = &all->holders,
                                    .events = &all->events,

@@ -214,7 +214,7 @@ bool notify_target_is_usable(json_object *target)
 
 json_object *notify_target_to_json(json_object *target)
 {
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
 
         json_object_object_foreach (target, key, value) {
                 const NotifyProperty *p = property_find(json_get_string(target, "type"), key);
@@ -222,9 +222,7 @@ json_object *notify_target_to_json(json_object *target)
 
                 if (p && p->is_secret)
                         continue;
-                if ((is_number ? json_add_uint(o, key, get_number(target, key, 0))
-                               : json_add(o, key, json_object_get(value))) < 0)
-                        return NULL;
+                JSON_SET(o, is_number ? J_UINT(key, get_number(target, key, 0)) : J_VALUE(key, json_object_get(value)));
         }
         return TAKE(o);
 }
@@ -253,15 +251,19 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
 
         if (!p) /* the key is not shown: it may be a password on a line of its own */
                 return warn(c, pair->line, MSG(UNKNOWN_PROPERTY_IGNORED, "unknown property; it is ignored"));
-        if (notify_check_property(type, pair->key, strlen(pair->value) == pair->value_len ? pair->value : "", &err) < 0)
-                return json_add_string(to, "error", err.text) < 0 ? -ENOMEM : warn(c, pair->line, err.text);
+        if (notify_check_property(type, pair->key, strlen(pair->value) == pair->value_len ? pair->value : "", &err) <
+            0) {
+                JSON_SET(to, J_STRING("error", err.text));
+                return warn(c, pair->line, err.text);
+        }
         if (!p->is_list && earlier &&
             warn(c, pair->line,
                  MSG(PROPERTY_REPEATED_EARLIER_LINE, "this property is repeated; its earlier line is ignored")) < 0)
                 return -ENOMEM;
         if (p->is_list && earlier)
                 joined = xasprintf("%s,%s", earlier, pair->value);
-        return json_add_string(to, pair->key, joined ? joined : pair->value);
+        JSON_SET(to, J_STRING(pair->key, joined ? joined : pair->value));
+        return 0;
 }
 
 static int read_pairs(NotifyConfig *c, const Section *s, json_object *to)
@@ -274,7 +276,7 @@ static int read_pairs(NotifyConfig *c, const Section *s, json_object *to)
 static int read_target(NotifyConfig *c, const Section *s)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *target = json_object_new_object();
+        AUTO_JSON *target = json_empty_object();
 
         if (!(type_from_name(s->type) & ANY_TARGET))
                 return warn(c, s->line, MSG(UNKNOWN_TYPE_SECTION, "unknown type of section; it is ignored"));
@@ -290,19 +292,20 @@ static int read_target(NotifyConfig *c, const Section *s)
                 TRY(warn(c, s->line, err.text));
         }
         c->n_usable += notify_target_is_usable(target);
-        return json_push(c->targets, TAKE(target));
+        json_array_append(c->targets, TAKE(target));
+        return 0;
 }
 
-int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script)
+void notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script)
 {
-        AUTO_JSON *target = json_object_new_object();
+        AUTO_JSON *target = json_empty_object();
 
         if (notify_config_find(c, name))
-                return 0;
+                return;
         JSON_SET(target, J_STRING("name", name), J_STRING("type", "script"), J_STRING("path", script),
                  J_STRING("comment", "built in"));
         c->n_usable++;
-        return json_push(c->targets, TAKE(target));
+        json_array_append(c->targets, TAKE(target));
 }
 
 static int take_settings(NotifyConfig *c, json_object *settings)

@@ -32,8 +32,8 @@ typedef struct NotifyConfig {
  */
 int notify_config_parse(const char *text, size_t len, NotifyConfig *ret);
 void notify_config_deinit(NotifyConfig *c);
-/* Adds a script target that the file does not have. A target of that name in the file takes its place. 0 or -ENOMEM. */
-int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script);
+/* Adds a script target that the file does not have. A target of that name in the file takes its place. */
+void notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script);
 /* Returns the target with this name, borrowed, or NULL. */
 json_object *notify_config_find(const NotifyConfig *c, const char *name);
 bool notify_target_is_usable(json_object *target);

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
@@ -20,8 +21,9 @@ static char *find_proxmox_script(const Core *c)
 {
         AUTO(freep) char *path = NULL;
 
-        if (!schema_is_beside_pve(c->schema) || str_printf(&path, "%s" PROXMOX_SCRIPT, c->paths.root) < 0)
+        if (!schema_is_beside_pve(c->schema))
                 return NULL;
+        path = xasprintf("%s" PROXMOX_SCRIPT, c->paths.root);
         return access(path, X_OK) == 0 ? TAKE(path) : NULL;
 }
 
@@ -31,11 +33,8 @@ static int take_text(Monitor *m, const char *text, size_t len, struct storaged_e
         NotifyConfig config;
         int r = notify_config_parse(text, len, &config);
 
-        if (r >= 0 && script) {
-                r = notify_config_add_builtin(&config, PROXMOX_TARGET, script);
-                if (r < 0)
-                        notify_config_deinit(&config);
-        }
+        if (r >= 0 && script)
+                notify_config_add_builtin(&config, PROXMOX_TARGET, script);
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
         ignored_report(NOTIFY_FILE, &config.ignored);
@@ -85,9 +84,9 @@ int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *
         const EverywhereCall tell = { .method = "POST", .path = "/monitor/check", .fn = on_told };
         AUTO(strbuf_deinit) StrBuf new = STRBUF_INIT;
         Core *c = job_get_core(j);
-        int r = job_edit_file(j, &notify_file, apply_change, &(Change) { edit, &new }, err);
+        int r = TRY(job_edit_file(j, &notify_file, apply_change, &(Change) { edit, &new }, err));
 
-        if (r < 0 || c->is_stopping)
+        if (c->is_stopping)
                 return r;
         /* Tell all nodes of the change, because pmxcfs reports changes only of the files that it knows. */
         (void) everywhere_ask(c, &tell);

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
-#include "base/try.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -85,13 +85,11 @@ int reason_add_checks(const char *reason, json_object *findings)
                 end = find_end(reason);
                 if (len == 0)
                         continue;
-                code = strndup(reason, (size_t) (end - reason));
-                if (!code)
-                        return -ENOMEM;
+                code = xstrndup(reason, (size_t) (end - reason));
                 code[len] = '\0';
-                TRY(json_push(findings, JSON_OBJECT(J_STRING("code", code), J_STRING("summary", code + len + 2),
-                                                    J_STRING("severity", is_error(code) ? "error" : "warning"),
-                                                    J_STRING("action", reason_find_remedy(code)))));
+                json_array_append(findings, JSON_OBJECT(J_STRING("code", code), J_STRING("summary", code + len + 2),
+                                                        J_STRING("severity", is_error(code) ? "error" : "warning"),
+                                                        J_STRING("action", reason_find_remedy(code))));
                 n_errors += is_error(code);
         }
         return n_errors;

@@ -13,6 +13,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/message.h"
@@ -55,9 +56,7 @@ static RelayPeer *peer_get(Monitor *m, const char *node)
         LIST_FOREACH (p, &m->relay->peers, entry)
                 if (str_eq(p->node, node))
                         return p;
-        p = calloc(1, sizeof(*p));
-        if (!p)
-                return NULL;
+        p = xcalloc(1, sizeof(*p));
         p->monitor = m;
         (void) snprintf(p->node, sizeof(p->node), "%s", node);
         LIST_INSERT_HEAD(&m->relay->peers, p, entry);
@@ -94,14 +93,13 @@ static void peer_post(RelayPeer *p, const char *path, StrBuf *form, link_fn fn)
                           .method = "POST",
                           .user = "root@pam",
                           .content_type = "application/x-www-form-urlencoded" };
-        AUTO(freep) char *target = NULL;
-        int r = str_printf(&target, "/api2/json/nodes/%s/events/%s", p->node, path);
+        AUTO(freep) char *target = xasprintf("/api2/json/nodes/%s/events/%s", p->node, path);
 
         everywhere_add_param(form, "from", p->monitor->core->node);
         call.target = target;
         call.body = form->data;
         call.len = form->len;
-        if (r < 0 || strbuf_error(form) < 0 || links_pass_on(p->monitor->core->links, &call, fn, p, &err) < 0)
+        if (strbuf_error(form) < 0 || links_pass_on(p->monitor->core->links, &call, fn, p, &err) < 0)
                 fn(p, 0, NULL, 0, &err);
 }
 
@@ -199,7 +197,7 @@ static char *subscribers_dir(const Monitor *m)
 {
         char *dir = NULL;
 
-        (void) str_printf(&dir, "%s/subscribers", m->core->paths.run);
+        dir = xasprintf("%s/subscribers", m->core->paths.run);
         return dir;
 }
 
@@ -211,8 +209,9 @@ static void note_subscription(const RelayPeer *p)
 {
         AUTO(freep) char *dir = subscribers_dir(p->monitor), *path = NULL;
 
-        if (!dir || str_printf(&path, "%s/%s", dir, p->node) < 0)
+        if (!dir)
                 return;
+        path = xasprintf("%s/%s", dir, p->node);
         if (p->lease_usec)
                 (void) fs_mkdir_p(path, 0700);
         else

@@ -32,6 +32,7 @@
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/san/lun/lun-watch.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /* How long a periodic check waits for the storages' answers. This is longer than the timeout of a status call. */
@@ -181,12 +182,12 @@ static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)
         const StorageCall call = { .op = "health", .fd = -1, .timeout_usec = TIMEOUT_USEC };
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *own = NULL;
-        int r = type_has_op(s->type, SCHEMA_OP_HEALTH) ? job_storage(j, s, &call, &own, &err) : 0;
 
-        for (size_t i = 0; r >= 0 && json_object_is_type(own, json_type_array) && i < json_object_array_length(own);
-             i++)
-                r = json_push(findings, json_object_get(json_object_array_get_idx(own, i)));
-        return r;
+        if (type_has_op(s->type, SCHEMA_OP_HEALTH))
+                TRY(job_storage(j, s, &call, &own, &err));
+        for (size_t i = 0; json_object_is_type(own, json_type_array) && i < json_object_array_length(own); i++)
+                json_array_append(findings, json_object_get(json_object_array_get_idx(own, i)));
+        return 0;
 }
 
 /*
@@ -196,7 +197,7 @@ static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)
 static bool inspect_health(Job *j, Monitor *m, const char *id)
 {
         const StorageConfig *s = find_active(m->core, id);
-        AUTO_JSON *findings = json_object_new_array();
+        AUTO_JSON *findings = json_array();
         WatchedStorage *w;
         int r;
 
@@ -227,7 +228,7 @@ static const char *find_value(const char *from, const char *end, const char *key
  */
 static void on_listed(void *call, const char *body, size_t len, const struct storaged_error *err)
 {
-        AUTO_JSON *sums = json_object_new_object();
+        AUTO_JSON *sums = json_empty_object();
         uint64_t n = 0, bytes = 0;
 
         for (const char *p = body; !err && (p = find_value(p, body + len, "\"volid\":"));)
@@ -239,16 +240,14 @@ static void on_listed(void *call, const char *body, size_t len, const struct sto
                         size = size * 10 + (uint64_t) (*p - '0');
                 bytes += size;
         }
-        if (json_add_uint(sums, "n", n) < 0 || json_add_uint(sums, "bytes", bytes) < 0)
-                job_call_fail(call, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        else
-                job_call_done(call, sums, err);
+        JSON_SET(sums, J_UINT("n", n), J_UINT("bytes", bytes));
+        job_call_done(call, sums, err);
 }
 
 static int sum_volumes(Job *j, const StorageConfig *s, json_object **ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         StorageCall call = { .op = "list", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = on_listed };
 
         call.userdata = job_call_new(j, &err, "counting the volumes of '%s'", s->id);

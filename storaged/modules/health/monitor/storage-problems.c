@@ -13,6 +13,7 @@
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/san/lun/lun-problems.h"
 #include "wire/command-name.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define FULL_ERROR_PERCENT 95
@@ -169,7 +170,7 @@ static void add_inspected(Problems *list, const StorageConfig *s, const WatchedS
 static void check_health(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(list->core, s);
-        AUTO_JSON *current = status->reason[0] ? json_object_new_array() : NULL;
+        AUTO_JSON *current = status->reason[0] ? json_array() : NULL;
         const char *remedy = storage_get_traits(s)->health_remedy;
         json_object *check;
 

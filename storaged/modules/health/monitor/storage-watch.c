@@ -2,6 +2,7 @@
 /* Compares each storage's definition and status with their previous values, and publishes the differences. */
 #include "modules/health/monitor/storage-watch.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/config/traits.h"
@@ -44,10 +45,8 @@ static void watched_remove(StorageWatch *table, WatchedStorage *w)
 
 static WatchedStorage *watched_add(StorageWatch *table, const char *id)
 {
-        WatchedStorage *w = calloc(1, sizeof(*w) + strlen(id) + 1);
+        WatchedStorage *w = xcalloc(1, sizeof(*w) + strlen(id) + 1);
 
-        if (!w)
-                return NULL;
         memcpy(w->id, id, strlen(id) + 1);
         LIST_INSERT_HEAD(&table->items, w, entry);
         strmap_add(&table->by_id, &w->by_id, w->id, w);
@@ -98,7 +97,7 @@ static json_object *describe_lun(const Monitor *m, json_object *lun)
 {
         static const char *const keys[] = { "wwid", "state", "reason", "n_paths", "n_active", NULL };
         const WatchedLun *w = strmap_get(&m->luns->by_wwid, json_get_string(lun, "wwid"));
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = json_empty_object();
 
         if (json_copy_members(row, lun, keys) < 0)
                 return NULL;
@@ -130,11 +129,9 @@ static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_objec
                     (lun ? json_get_uint(lun, "n_active", 0) > 0
                          : is_active && str_eq(json_get_string(old, "state"), "missing")))
                         continue;
-                row = lun ? describe_lun(m, lun) : json_object_new_object();
-                if (!lun && (json_add_string(row, "wwid", wwid) < 0 || json_add_string(row, "state", "missing") < 0))
-                        json_object_put(row);
-                else
-                        (void) json_push(json_ensure(by_storage, w->id, json_object_new_array), row);
+                row = lun ? describe_lun(m, lun) : JSON_OBJECT(J_STRING("wwid", wwid), J_STRING("state", "missing"));
+
+                json_array_append(json_ensure(by_storage, w->id, json_array), row);
         }
 }
 
@@ -155,14 +152,14 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
                 AUTO_JSON *row = json_get(lun, "dm") ? describe_lun(m, lun) : NULL;
 
                 if (row && !str_eq(json_get_string(row, "state"), "ok"))
-                        (void) json_push(to, TAKE(row));
+                        json_array_append(to, TAKE(row));
         }
 }
 
 /* Records for each storage the LUNs that have a copy of its volume group, or another group of the same name. */
 static void take_lookalikes(Monitor *m, json_object *luns)
 {
-        AUTO_JSON *by_storage = json_object_new_object();
+        AUTO_JSON *by_storage = json_empty_object();
         json_object *lun, *of, *row;
         WatchedStorage *w;
 
@@ -170,11 +167,9 @@ static void take_lookalikes(Monitor *m, json_object *luns)
                 return;
         for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 for (size_t k = 0; (of = json_get_row(json_get(lun, "lookalike_of"), k)); k++) {
-                        row = json_push_object(
-                                json_ensure(by_storage, json_get_string(of, "storage"), json_object_new_array));
-                        if (json_add_string(row, "wwid", json_get_string(lun, "wwid")) < 0 ||
-                            json_add_string(row, "kind", json_get_string(of, "kind")) < 0)
-                                return;
+                        row = json_push_object(json_ensure(by_storage, json_get_string(of, "storage"), json_array));
+                        JSON_SET(row, J_STRING("wwid", json_get_string(lun, "wwid")),
+                                 J_STRING("kind", json_get_string(of, "kind")));
                 }
         LIST_FOREACH (w, &m->storages->items, entry) {
                 if (json_object_equal(w->lookalikes, json_get(by_storage, w->id)))
@@ -187,7 +182,7 @@ static void take_lookalikes(Monitor *m, json_object *luns)
 
 void storage_watch_take_luns(Monitor *m)
 {
-        AUTO_JSON *by_storage = json_object_new_object();
+        AUTO_JSON *by_storage = json_empty_object();
         json_object *luns = json_get(m->luns->inventory, "luns"), *lun, *id;
         WatchedStorage *w;
 
@@ -195,13 +190,13 @@ void storage_watch_take_luns(Monitor *m)
                 return;
         for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 for (size_t k = 0; (id = json_get_row(json_get(lun, "storages"), k)); k++)
-                        (void) json_push(json_ensure(by_storage, json_object_get_string(id), json_object_new_array),
-                                         describe_lun(m, lun));
+                        json_array_append(json_ensure(by_storage, json_object_get_string(id), json_array),
+                                          describe_lun(m, lun));
         LIST_FOREACH (w, &m->storages->items, entry) {
                 const StorageConfig *s = config_find(m->core->config, w->id);
 
                 if (s && offers_luns(m->core, s))
-                        add_troubled_maps(m, json_ensure(by_storage, w->id, json_object_new_array));
+                        add_troubled_maps(m, json_ensure(by_storage, w->id, json_array));
                 else
                         keep_lost_luns(m, w, by_storage);
                 if (json_object_equal(w->luns, json_get(by_storage, w->id)))

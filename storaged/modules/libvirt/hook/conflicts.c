@@ -50,7 +50,7 @@ static void stray_deinit(Stray *s)
 
 static bool is_shared_here(const Core *c, const char *volid)
 {
-        AUTO(freep) char *id = volid ? strndup(volid, strcspn(volid, ":")) : NULL;
+        AUTO(freep) char *id = volid ? xstrndup(volid, strcspn(volid, ":")) : NULL;
         const StorageConfig *s = id ? config_find(c->config, id) : NULL;
 
         return s && s->type && s->is_shared && !s->is_disabled && (s->nodes.n == 0 || strlist_has(&s->nodes, c->node));
@@ -63,8 +63,8 @@ static bool is_shared_here(const Core *c, const char *volid)
  */
 static bool is_loose_file(const Core *c, const char *volid, const char *path)
 {
-        AUTO(freep) char *id = strndup(volid, strcspn(volid, ":")), *location = NULL, *top = NULL;
-        const StorageConfig *s = id ? config_find(c->config, id) : NULL;
+        AUTO(freep) char *id = xstrndup(volid, strcspn(volid, ":")), *location = NULL, *top = NULL;
+        const StorageConfig *s = config_find(c->config, id);
 
         if (!str_ends_with(path, strchr(volid, '/')))
                 return false;
@@ -96,7 +96,8 @@ static int add_lease(void *stray, const char *node, const char *volid)
         Stray *s = stray;
 
         strlist_append(&s->volids, volid);
-        return strlist_adds(&s->nodes, node);
+        strlist_append(&s->nodes, node);
+        return 0;
 }
 
 static int read_leases(Core *c, void *stray, struct storaged_error *err)

@@ -8,7 +8,6 @@
 #include "modules/guest/volumes.h"
 #include "modules/move/old-file.h"
 #include "wire/image/layer-link.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
@@ -142,27 +141,25 @@ static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition
 
         JSON_SET(args, J_STRING("guest", e->name), J_STRING("xml", e->xml),
                  J_BOOL01("protect", e->operation == HOOK_STARTED));
-        if (json_add(args, "flatten", json_object_get(flatten)) < 0)
-                return error_oom(err);
+        json_set_or_null(args, "flatten", json_object_get(flatten));
         TRY(job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err));
         definition_deinit(ret);
         if (guest_from_json(answer, &ret->guest) < 0 || json_struct_read(fields, answer, ret, NULL) < 0)
                 return error_oom(err);
-        TRY(job_guest_drop_watchers(j, &ret->guest, err));
+        job_guest_drop_watchers(j, &ret->guest);
         return job_guest_choose_volumes(j, &ret->guest, err);
 }
 
 static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
 {
-        AUTO_JSON *outdated = json_object_new_object();
-        int r = outdated ? read_xml(j, e, NULL, ret, err) : error_oom(err);
+        AUTO_JSON *outdated = json_empty_object();
+        int r;
 
-        if (r < 0 || e->operation != HOOK_RESTORE)
-                return r;
+        TRY(outdated ? read_xml(j, e, NULL, ret, err) : error_oom(err));
+        if (e->operation != HOOK_RESTORE)
+                return 0;
         GUEST_EACH_DISK_REF (disk, &ret->guest) {
-                r = has_outdated_layers(j, ret, disk, err);
-                if (r < 0)
-                        return r;
+                r = TRY(has_outdated_layers(j, ret, disk, err));
                 if (r > 0)
                         JSON_SET(outdated, J_BOOL01(disk->slot, true));
         }
@@ -205,9 +202,7 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
                                          MSG(STORAGE_DISK_NOT_ANSWER,
                                              "the storage of disk %s does not answer: see `pvesm status`"),
                                          late->path);
-                r = job_sleep(j, USEC_PER_SEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, USEC_PER_SEC, err));
         }
 }
 
@@ -226,11 +221,11 @@ static int check_thin_disk(Job *j, const DiskRef *disk, struct storaged_error *e
 {
         const bool is_raw = str_eq(disk->format, "raw");
         AUTO_JSON *row = NULL;
-        int r = (is_raw || disk->never_pauses) && is_qcow2_device(j, disk) ? ask(j, VOLUME_STAT, disk->volid, &row, err)
-                                                                           : 0;
 
-        if (r < 0 || !json_get(row, "space"))
-                return r;
+        if ((is_raw || disk->never_pauses) && is_qcow2_device(j, disk))
+                TRY(ask(j, VOLUME_STAT, disk->volid, &row, err));
+        if (!json_get(row, "space"))
+                return 0;
         if (is_raw)
                 return error_set(err, -EINVAL,
                                  "thin disk '%s' is defined as type='raw', so the guest would overwrite its qcow2 "

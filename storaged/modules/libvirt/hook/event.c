@@ -48,7 +48,7 @@ int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *
 static int change_note(Saved *s, const HookEvent *e)
 {
         if (e->operation == HOOK_STOPPED && str_eq(e->job, "save")) {
-                TRY(saved_note_save(s, e->name, &e->fingerprint, e->time_usec));
+                saved_note_save(s, e->name, &e->fingerprint, e->time_usec);
                 return 1;
         }
         if (e->operation == HOOK_STARTED && (s->exists || e->has_managed_save)) {
@@ -96,7 +96,10 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
         if (r == 0)
                 return 0;
         s.clock = e->clock;
-        return r < 0 || str_set(&s.boot, e->boot) < 0 ? error_oom(err) : saved_store(c, e->uuid, &s, err);
+        if (r < 0)
+                return error_oom(err);
+        str_assign(&s.boot, e->boot);
+        return saved_store(c, e->uuid, &s, err);
 }
 
 /*

@@ -42,7 +42,6 @@
 #include "modules/migration/traces.h"
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
-#include "wire/json-build.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -83,13 +82,12 @@ typedef int volume_fn(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords
 
 static int call_volume(Job *j, enum volume_op op, const GuestVolume *v, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("mode", op == VOLUME_ACTIVATE && v->lease == DISK_REF_LEASE_READ ? "read-only" : NULL);
+        AUTO_JSON *args = JSON_OBJECT(
+                J_STRING("mode", op == VOLUME_ACTIVATE && v->lease == DISK_REF_LEASE_READ ? "read-only" : NULL));
         char storage[STORAGE_ID_MAX];
         VolumeCall what = { op, storage, .args = args };
         JobCall *call;
 
-        if (!args)
-                return error_oom(err);
         TRY(volid_split(v->volid, storage, &what.volname, err));
         call = job_call_new(j, err, "%s volume '%s'", op == VOLUME_ACTIVATE ? "activating" : "deactivating", v->volid);
         if (!call)
@@ -219,8 +217,10 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
 
 static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
 {
-        (void) j, (void) v;
-        return records && saved_add_lease(&h->saved, records, h->core->node) < 0 ? error_oom(err) : 0;
+        (void) j, (void) v, (void) err;
+        if (records)
+                saved_add_lease(&h->saved, records, h->core->node);
+        return 0;
 }
 
 /* Asks the node that holds the volume's lease to release it. That node refuses if a guest uses the volume. */
@@ -254,7 +254,7 @@ static int for_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
 {
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < h->volumes.n; i++)
+        for (size_t i = 0; i < h->volumes.n; i++)
                 r = with_records(j, h, fn, &h->volumes.items[i], err);
         return r;
 }
@@ -292,8 +292,7 @@ static void note_restore(Hook *h, bool is_restored)
 static int note_leases(Job *j, Hook *h, struct storaged_error *err)
 {
         TRY(try_all(j, h, activate_if_free, err)); /* a disk may have been plugged in just now */
-        if (saved_note_save(&h->saved, h->event.name, &h->event.fingerprint, 0) < 0)
-                return error_oom(err);
+        saved_note_save(&h->saved, h->event.name, &h->event.fingerprint, 0);
         TRY(for_all(j, h, add_lease, err));
         return saved_store(h->core, h->event.uuid, &h->saved, err);
 }
@@ -328,10 +327,9 @@ static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
         (void) j;
         if (h->migration.name)
                 return traces_note_arrival(h->core, &h->migration, err);
-        libvirt_module_state(h->core)->announced = libvirt_module_state(h->core)->announced ?: json_object_new_object();
-        return json_add_uint(libvirt_module_state(h->core)->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0
-                       ? error_oom(err)
-                       : 0;
+        libvirt_module_state(h->core)->announced = libvirt_module_state(h->core)->announced ?: json_empty_object();
+        JSON_SET(libvirt_module_state(h->core)->announced, J_UINT(h->event.uuid, clock_usec(CLOCK_REALTIME)));
+        return 0;
 }
 
 static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
@@ -360,8 +358,8 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 static bool has_to_queue(const Hook *h)
 {
         VEC_EACH (v, &h->volumes) {
-                AUTO(freep) char *id = strndup(v->volid, strcspn(v->volid, ":"));
-                const StorageConfig *s = id ? config_find(h->core->config, id) : NULL;
+                AUTO(freep) char *id = xstrndup(v->volid, strcspn(v->volid, ":"));
+                const StorageConfig *s = config_find(h->core->config, id);
 
                 if (!s || s->is_shared || membership_is_quorate(h->core->members))
                         return true;
@@ -482,7 +480,7 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
                 n++;
         if (r >= 0 || hook_error_may_pass(r))
                 return r;
-        (void) str_set(&h->event.reason, "failed");
+        str_assign(&h->event.reason, "failed");
         while (n-- > 0)
                 (void) with_records(j, h, release, &h->volumes.items[n], &ignored);
         note_restore(h, false);
@@ -620,7 +618,7 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         int r = hook_event_note(h->core, e, err);
 
         if (r < 0 && is_running) /* a running guest must get its leases all the same */
-                r = warn(h, err->text, err);
+                r = TRY(warn(h, err->text, err));
         if (r < 0 || (e->operation == HOOK_STOPPED && !str_eq(e->job, "save")))
                 return r;
         TRY(job_definition_read(j, e, &h->definition, err));
@@ -666,7 +664,7 @@ static void note_refused_start(const Hook *h)
 
 static int handle_and_answer(Job *j, Hook *h, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         const bool may_rewrite = h->event.operation == HOOK_MIGRATE || h->event.operation == HOOK_RESTORE;
         int r = handle(j, h, err);
 
@@ -684,8 +682,7 @@ static int handle_and_answer(Job *j, Hook *h, json_object **ret, struct storaged
         if (r < 0)
                 return r;
         JSON_SET(answer, J_STRING("xml", may_rewrite ? h->definition.xml : NULL));
-        if (json_add(answer, "warnings", TAKE(h->warnings)) < 0)
-                return error_oom(err);
+        json_set_or_null(answer, "warnings", TAKE(h->warnings));
         *ret = TAKE(answer);
         return 0;
 }

@@ -6,6 +6,7 @@
  */
 #include "modules/libvirt/hook/memory.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -18,9 +19,9 @@ static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict,
 {
         AUTO(freep) char *path = NULL, *note = NULL;
 
-        if (record_path(&c->paths, &saved_guest_record_kind, e->uuid, &path) < 0 ||
-            str_printf(&note, "%s%s%s", path, node ? " on node " : "", node ?: "") < 0)
+        if (record_path(&c->paths, &saved_guest_record_kind, e->uuid, &path) < 0)
                 return error_oom(err);
+        note = xasprintf("%s%s%s", path, node ? " on node " : "", node ?: "");
         if (verdict == SAVED_STARTED)
                 return error_set(err, -EBUSY,
                                  "it was started since its managed save, and may have changed volume '%s'. If it ran, "

@@ -7,6 +7,7 @@
 
 #include <limits.h>
 
+#include "base/try.h"
 #include "modules/guest/inventory.h"
 #include "modules/san/lun/lun.h"
 #include "wire/json-rows.h"
@@ -90,17 +91,18 @@ int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struc
 {
         const InventoryQuery query = { INVENTORY_ALL, .trusts_configs = change != LUN_TAKEN };
         AUTO(inventory_deinit) Inventory v = { 0 };
-        int r = lun ? job_inventory(j, &query, &v, err) : 0;
 
+        if (lun)
+                TRY(job_inventory(j, &query, &v, err));
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && is_affected(n, lun, json_get(json_get(lun, "nodes"), g->node), change))
-                                r = error_set(
+                        if (is_affected(n, lun, json_get(json_get(lun, "nodes"), g->node), change))
+                                return error_set(
                                         err, -EBUSY,
                                         PUBLIC_MSG(
                                                 LUN_OF_GUEST,
                                                 "LUN %s is %s of guest %s on node %s: remove it from the guest first",
                                                 wwid, text, value, node),
                                         json_get_string(lun, "wwid"), n->slot, g->id, g->node);
-        return r;
+        return 0;
 }

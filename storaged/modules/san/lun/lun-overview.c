@@ -56,7 +56,7 @@ static void trim_cells(json_object *row)
 
 static void add_removal(void *rows, const char *wwid)
 {
-        (void) json_add_string(json_push_object(rows), "wwid", wwid);
+        JSON_SET(json_push_object(rows), J_STRING("wwid", wwid));
 }
 
 static int read_removals(Core *c, void *rows, struct storaged_error *err)
@@ -68,7 +68,7 @@ static int read_removals(Core *c, void *rows, struct storaged_error *err)
                 AUTO_JSON *journal = NULL;
                 int r = lun_journal_read(c, json_get_string(row, "wwid"), &journal, err);
 
-                (void) json_add_string(row, "step", r < 0 ? "unknown" : json_get_string(journal, "step"));
+                JSON_SET(row, J_STRING("step", r < 0 ? "unknown" : json_get_string(journal, "step")));
         }
         return 0;
 }
@@ -84,8 +84,7 @@ static json_object *ports_to_json(const Answers *answers)
 
                 json_array_append(rows, row);
                 if (json_copy_members(row, a->data, (const char *const[]) { "ports", "links", NULL }) < 0 ||
-                    !json_ensure(row, "ports", json_object_new_array) ||
-                    !json_ensure(row, "links", json_object_new_array))
+                    !json_ensure(row, "ports", json_array) || !json_ensure(row, "links", json_array))
                         return NULL;
         }
         return TAKE(rows);
@@ -109,7 +108,7 @@ int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary
                   struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO_JSON *removals = json_object_new_array();
+        AUTO_JSON *removals = json_array();
         Glance g = { flags, true };
         AUTO(strlist_deinit) StrList detached = STRLIST_INIT, tested = STRLIST_INIT;
         LunFilter filter = {

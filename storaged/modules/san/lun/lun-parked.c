@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "core/storage/action.h"
@@ -12,9 +13,9 @@
 
 static bool has_parked_paths(const Core *c)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s" PARKED_PATHS_DIR, c->paths.root);
 
-        return str_printf(&path, "%s" PARKED_PATHS_DIR, c->paths.root) >= 0 && access(path, F_OK) == 0;
+        return access(path, F_OK) == 0;
 }
 
 static int run(Job *j, void *data, struct storaged_error *err)

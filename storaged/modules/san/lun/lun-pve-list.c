@@ -68,15 +68,13 @@ static const char *describe_usage(json_object *lun)
  * Copies string members from one JSON object to another, and renames them. `names` has pairs of our member name and
  * Proxmox VE's, and ends with NULL.
  */
-static int copy_texts(json_object *to, json_object *from, const char *const *names)
+static void copy_texts(json_object *to, json_object *from, const char *const *names)
 {
         for (; names[0]; names += 2)
-                if (json_add_text(to, names[1], json_get_string(from, names[0])) < 0)
-                        return -ENOMEM;
-        return 0;
+                JSON_SET(to, J_TEXT(names[1], json_get_string(from, names[0])));
 }
 
-static int add_path(json_object *list, json_object *path)
+static void add_path(json_object *list, json_object *path)
 {
         /* "dm_state", the path's state in the multipath map, overrides the device's "state". */
         static const char *const all[] = { "dev",     "device",        "state",  "state",   "dm_state", "state",
@@ -84,33 +82,31 @@ static int add_path(json_object *list, json_object *path)
         static const char *const of_fc[] = { "initiator", "host-wwpn", "target", "target-wwpn", NULL };
         json_object *row = json_push_object(list);
 
-        if (!row || copy_texts(row, path, all) < 0)
-                return -ENOMEM;
-        return str_eq(json_get_string(path, "transport"), "fc") ? copy_texts(row, path, of_fc) : 0;
+        copy_texts(row, path, all);
+        if (str_eq(json_get_string(path, "transport"), "fc"))
+                copy_texts(row, path, of_fc);
 }
 
-static int add_paths(json_object *row, json_object *lun)
+static void add_paths(json_object *row, json_object *lun)
 {
-        json_object *list = json_ensure(row, "path-list", json_object_new_array),
-                    *first = json_get_row(json_get(lun, "paths"), 0);
+        json_object *list = json_ensure(row, "path-list", json_array), *first = json_get_row(json_get(lun, "paths"), 0);
         const char *transport = json_get_string(lun, "transport"), *hctl = json_get_string(first, "hctl");
 
         JSON_EACH (path, json_get(lun, "paths"))
-                if (add_path(list, path) < 0)
-                        return -ENOMEM;
-        if (json_add_int(row, "paths-total", json_get_int(lun, "n_paths", 0)) < 0 ||
-            json_add_int(row, "paths-active", json_get_int(lun, "n_active", 0)) < 0)
-                return -ENOMEM;
-        if (str_eq(transport, "nvme"))
-                return json_add_text(row, "nvme-subsystem", json_get_string(first, "target"));
+                add_path(list, path);
+        JSON_SET(row, J_INT("paths-total", json_get_int(lun, "n_paths", 0)),
+                 J_INT("paths-active", json_get_int(lun, "n_active", 0)));
+        if (str_eq(transport, "nvme")) {
+                JSON_SET(row, J_TEXT("nvme-subsystem", json_get_string(first, "target")));
+                return;
+        }
         if (!str_eq(transport, "iscsi") || !hctl || !strchr(hctl, ':'))
-                return 0;
-        if (json_add_int(row, "iscsi-lun", strtol(strrchr(hctl, ':') + 1, NULL, 10)) < 0)
-                return -ENOMEM;
-        return json_add_text(row, "iscsi-target", json_get_string(first, "target"));
+                return;
+        JSON_SET(row, J_INT("iscsi-lun", strtol(strrchr(hctl, ':') + 1, NULL, 10)));
+        JSON_SET(row, J_TEXT("iscsi-target", json_get_string(first, "target")));
 }
 
-static int add_row(json_object *rows, const Core *c, const MultipathEntries *entries, json_object *lun)
+static void add_row(json_object *rows, const Core *c, const MultipathEntries *entries, json_object *lun)
 {
         static const char *const names[] = { "wwid",      "wwid",      "device", "devpath", "by_id",   "by-id",
                                              "transport", "transport", "vendor", "vendor",  "product", "model",
@@ -122,10 +118,8 @@ static int add_row(json_object *rows, const Core *c, const MultipathEntries *ent
         int64_t n_expected = expected ? strtol(expected, NULL, 10) : 0;
         json_object *row = json_push_object(rows);
 
-        if (!row)
-                return -ENOMEM;
-        TRY(copy_texts(row, lun, names));
-        TRY(add_paths(row, lun));
+        copy_texts(row, lun, names);
+        add_paths(row, lun);
         JSON_SET(row, J_INT("size", json_get_int(lun, "size", 0)), J_STRING("multipath", multipath),
                  J_STRING("usage", usage), J_TEXT("multipath-storage", s ? s->id : NULL),
                  J_TEXT("used-by-storage", json_object_get_string(json_get_row(json_get(lun, "storages"), 0))));
@@ -135,13 +129,14 @@ static int add_row(json_object *rows, const Core *c, const MultipathEntries *ent
                 JSON_SET(row, J_TEXT("name", name));
         if (str_eq(usage, "other"))
                 JSON_SET(row, J_TEXT("detail", json_get_string(lun, "signature")));
-        return str_eq(multipath, "pending") ? 0 : json_add_string(row, "state", describe_state(lun, n_expected));
+        if (!str_eq(multipath, "pending"))
+                JSON_SET(row, J_STRING("state", describe_state(lun, n_expected)));
 }
 
 int job_list_luns_for_pve(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
-        AUTO_JSON *inventory = NULL, *rows = json_object_new_array();
+        AUTO_JSON *inventory = NULL, *rows = json_array();
         JobCall *call = job_call_new(j, err, "listing the LUNs");
 
         if (!call)
@@ -150,8 +145,8 @@ int job_list_luns_for_pve(Job *j, json_object **ret, struct storaged_error *err)
         TRY(job_call_wait(call, NULL, NULL, &inventory, err));
         TRY(job_multipath_read_entries(j, MULTIPATH_FILE, NULL, &entries, err));
         JSON_EACH (lun, json_get(inventory, "luns"))
-                if (is_on_san(lun) && add_row(rows, job_get_core(j), &entries, lun) < 0)
-                        return error_oom(err);
+                if (is_on_san(lun))
+                        add_row(rows, job_get_core(j), &entries, lun);
         *ret = TAKE(rows);
         return 0;
 }

@@ -83,7 +83,7 @@ static bool is_base(const char *base, const char *wwid)
 
 static int push(json_object *lun, const char *key, const char *storage)
 {
-        json_object *list = json_ensure(lun, key, json_object_new_array);
+        json_object *list = json_ensure(lun, key, json_array);
 
         return list ? json_push_unique(list, storage) : -ENOMEM;
 }
@@ -101,9 +101,10 @@ static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record
         }
         if (match == VG_MATCH_NONE)
                 return 0;
-        row = json_push_object(json_ensure(lun, "lookalike_of", json_object_new_array));
-        JSON_SET(row, J_STRING("storage", s->id), J_STRING("vg", record->name));
-        return json_add_string(row, "kind", match == VG_MATCH_COPY ? "copy" : "namesake");
+        row = json_push_object(json_ensure(lun, "lookalike_of", json_array));
+        JSON_SET(row, J_STRING("storage", s->id), J_STRING("vg", record->name),
+                 J_STRING("kind", match == VG_MATCH_COPY ? "copy" : "namesake"));
+        return 0;
 }
 
 const char *lun_get_target_of(const StorageConfig *s)
@@ -143,10 +144,10 @@ int luns_mark_storages(const Core *c, json_object *luns)
         json_object *lun;
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && (lun = json_get_row(luns, i)); i++) {
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++) {
                 json_object_object_del(lun, "by_name");
                 json_object_object_del(lun, "lookalike_of");
-                r = json_add_new(lun, "storages", json_object_new_array());
+                JSON_SET(lun, J_VALUE("storages", json_array()));
         }
         for (size_t k = 0; r >= 0 && json_count_rows(luns) > 0 && k < c->config->n_storages; k++) {
                 const StorageConfig *s = c->config->storages[k];
@@ -158,7 +159,7 @@ int luns_mark_storages(const Core *c, json_object *luns)
                         continue;
                 group_read_record(c, s, &record);
                 for (size_t i = 0; r >= 0 && (lun = json_get_row(luns, i)); i++)
-                        r = mark(lun, s, &record);
+                        TRY(mark(lun, s, &record));
         }
         return r;
 }
@@ -189,19 +190,17 @@ static bool has_text(json_object *list, const char *wanted)
         return false;
 }
 
-static int merge_lookalikes(json_object *views, json_object *storages, json_object *ret)
+static void merge_lookalikes(json_object *views, json_object *storages, json_object *ret)
 {
         json_object *one;
-        int r = 0;
 
         json_object_object_foreach (views, node, view) {
                 (void) node;
-                for (size_t i = 0; r >= 0 && (one = json_get_row(json_get(view, "lookalike_of"), i)); i++)
+                for (size_t i = 0; (one = json_get_row(json_get(view, "lookalike_of"), i)); i++)
                         if (!has_text(storages, text(one, "storage")) &&
                             !json_find_row(ret, "storage", text(one, "storage")))
-                                r = json_push(ret, json_object_get(one));
+                                json_array_append(ret, json_object_get(one));
         }
-        return r;
 }
 
 /*
@@ -211,21 +210,19 @@ static int merge_lookalikes(json_object *views, json_object *storages, json_obje
  */
 static int merge_names(json_object *views, bool is_by_name, json_object *lookalikes, json_object *ret)
 {
-        int r = 0;
-
         json_object_object_foreach (views, node, view) {
                 json_object *storages = json_get(view, "storages");
 
                 (void) node;
-                for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++) {
+                for (size_t i = 0; i < json_count_rows(storages); i++) {
                         const char *id = json_object_get_string(json_get_row(storages, i));
 
                         if (id && has_text(json_get(view, "by_name"), id) == is_by_name &&
                             !json_find_row(lookalikes, "storage", id))
-                                r = json_push_unique(ret, id);
+                                TRY(json_push_unique(ret, id));
                 }
         }
-        return r;
+        return 0;
 }
 
 int lun_merge_storages(json_object *row)
@@ -235,10 +232,11 @@ int lun_merge_storages(json_object *row)
         json_object *views = json_get(row, "nodes");
 
         TRY(merge_names(views, false, NULL, storages));
-        TRY(merge_lookalikes(views, storages, lookalikes));
+        merge_lookalikes(views, storages, lookalikes);
         TRY(merge_names(views, true, lookalikes, storages));
         json_object_object_del(row, "lookalike_of");
         if (json_count_rows(lookalikes) > 0)
                 JSON_SET(row, J_VALUE("lookalike_of", TAKE(lookalikes)));
-        return json_add(row, "storages", TAKE(storages));
+        JSON_SET(row, J_VALUE("storages", TAKE(storages)));
+        return 0;
 }

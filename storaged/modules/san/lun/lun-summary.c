@@ -31,11 +31,12 @@ static bool is_lost(json_object *path)
         return !json_get_bool(path, "usable", true);
 }
 
-static int keep_earliest(json_object *o, json_object *path)
+static void keep_earliest(json_object *o, json_object *path)
 {
         int64_t since = json_get_int(path, "since", INT64_MAX);
 
-        return since < json_get_int(o, "since", INT64_MAX) ? json_add_int(o, "since", since) : 0;
+        if (since < json_get_int(o, "since", INT64_MAX))
+                JSON_SET(o, J_INT("since", since));
 }
 
 static int count_path(json_object *links, json_object *path)
@@ -50,13 +51,16 @@ static int count_path(json_object *links, json_object *path)
                 (void) snprintf(host, sizeof(host), "host%.*s", (int) strcspn(hctl, ":"), hctl);
         (void) snprintf(key, sizeof(key), "%s %s %s %s", host, text(path, "initiator"), text(path, "target"),
                         text(path, "portal"));
-        link = json_ensure(links, key, json_object_new_object);
-        if (!json_get(link, "n_paths") &&
-            (json_add_text(link, "host", host) < 0 || json_copy_members(link, path, end_keys) < 0))
-                return -ENOMEM;
+        link = json_ensure(links, key, json_empty_object);
+        if (!json_get(link, "n_paths")) {
+                JSON_SET(link, J_TEXT("host", host));
+                if (json_copy_members(link, path, end_keys) < 0)
+                        return -ENOMEM;
+        }
         if (json_increase(link, "n_paths", 1) < 0 || json_increase(link, "n_active", !is_lost(path)) < 0)
                 return -ENOMEM;
-        return keep_earliest(link, path);
+        keep_earliest(link, path);
+        return 0;
 }
 
 static int add_links(json_object *rows, json_object *luns)
@@ -72,8 +76,7 @@ static int add_links(json_object *rows, json_object *luns)
                                 return -ENOMEM;
         json_object_object_foreach (links, key, link) {
                 (void) key;
-                if (json_push(rows, json_object_get(link)) < 0)
-                        return -ENOMEM;
+                json_array_append(rows, json_object_get(link));
         }
         return 0;
 }
@@ -92,10 +95,10 @@ static int add_lun(json_object *rows, json_object *lun)
 
                 if (!is_lost(path))
                         continue;
-                lost = json_push_object(json_ensure(row, "lost", json_object_new_array));
-                if (json_copy_members(lost, path, path_keys) < 0 || json_copy_members(lost, path, end_keys) < 0 ||
-                    keep_earliest(row, path) < 0)
+                lost = json_push_object(json_ensure(row, "lost", json_array));
+                if (json_copy_members(lost, path, path_keys) < 0 || json_copy_members(lost, path, end_keys) < 0)
                         return -ENOMEM;
+                keep_earliest(row, path);
         }
         return 0;
 }
@@ -103,12 +106,12 @@ static int add_lun(json_object *rows, json_object *lun)
 json_object *luns_summarize(json_object *inventory, bool with_luns)
 {
         static const char *const keys[] = { "ports", "multipathd", "age", "stale", NULL };
-        AUTO_JSON *o = json_object_new_object();
-        json_object *luns = json_get(inventory, "luns"), *rows = json_ensure(o, "luns", json_object_new_array);
+        AUTO_JSON *o = json_empty_object();
+        json_object *luns = json_get(inventory, "luns"), *rows = json_ensure(o, "luns", json_array);
         int r = json_copy_members(o, inventory, keys);
 
         if (r >= 0)
-                r = add_links(json_ensure(o, "links", json_object_new_array), luns);
+                r = add_links(json_ensure(o, "links", json_array), luns);
         for (size_t i = 0; r >= 0 && with_luns && i < json_count_rows(luns); i++)
                 r = add_lun(rows, json_get_row(luns, i));
         return r < 0 ? NULL : TAKE(o);
@@ -116,7 +119,7 @@ json_object *luns_summarize(json_object *inventory, bool with_luns)
 
 json_object *luns_date_lost_paths(json_object *inventory, json_object *before, json_object *failures, int64_t now)
 {
-        json_object *lost = json_object_new_object(), *lun, *path;
+        json_object *lost = json_empty_object(), *lun, *path;
 
         for (size_t i = 0; (lun = json_get_row(json_get(inventory, "luns"), i)); i++)
                 for (size_t k = 0; (path = json_get_row(json_get(lun, "paths"), k)); k++) {
@@ -125,8 +128,8 @@ json_object *luns_date_lost_paths(json_object *inventory, json_object *before, j
                         if (!is_lost(path))
                                 continue;
                         since = json_get_int(before, text(path, "dev"), json_get_int(failures, text(lun, "name"), now));
-                        (void) json_add_int(lost, text(path, "dev"), since);
-                        (void) json_add_int(path, "since", since);
+                        JSON_SET(lost, J_INT(text(path, "dev"), since));
+                        JSON_SET(path, J_INT("since", since));
                 }
         return lost;
 }

@@ -32,9 +32,7 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
 
         if (w || !wwid)
                 return w;
-        w = calloc(1, sizeof(*w) + strlen(wwid) + 1);
-        if (!w)
-                return NULL;
+        w = xcalloc(1, sizeof(*w) + strlen(wwid) + 1);
         memcpy(w->wwid, wwid, strlen(wwid) + 1);
         loss = json_get(table->losses, wwid);
         w->n_expected = json_get_uint(loss, "paths", 0);

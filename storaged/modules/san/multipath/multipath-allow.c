@@ -310,7 +310,7 @@ static void check_applied(Job *j, Allow *a)
 static json_object *list_nodes_with_lun(Job *j, Allow *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        json_object *nodes = json_object_new_array(), *row = NULL;
+        json_object *nodes = json_array(), *row = NULL;
         AUTO_JSON *matrix = NULL;
 
         if (job_luns(j, a->wwid, 0, &matrix, &err) < 0) {
@@ -356,14 +356,13 @@ static int change_and_report(Job *j, Allow *a, json_object **ret, struct storage
         TRY(change(j, a, err));
         check_applied(j, a);
         if (a->allow) {
-                *ret = json_object_new_object();
-                (void) json_add_string(*ret, "wwid", a->wwid);
-                (void) json_add(*ret, "seen", list_nodes_with_lun(j, a));
+                *ret = JSON_OBJECT(J_STRING("wwid", a->wwid));
+                json_set_or_null(*ret, "seen", list_nodes_with_lun(j, a));
         }
         if (json_object_array_length(a->warnings) > 0) {
                 if (!*ret)
-                        *ret = json_object_new_object();
-                (void) json_add(*ret, "warnings", json_object_get(a->warnings));
+                        *ret = json_empty_object();
+                json_set_or_null(*ret, "warnings", json_object_get(a->warnings));
         }
         return 0;
 }

@@ -120,9 +120,7 @@ static int set_line(MultipathEntry *entry, const char *line)
         }
         if (str_eq(get_value(*old), get_value(line)))
                 return 0;
-        copy = strdup(line);
-        if (!copy)
-                return -ENOMEM;
+        copy = xstrdup(line);
         free(*old);
         *old = copy;
         return 1;
@@ -130,9 +128,8 @@ static int set_line(MultipathEntry *entry, const char *line)
 
 int multipath_entry_set(MultipathEntry *entry, const char *key, const char *value)
 {
-        AUTO(freep) char *line = NULL;
+        AUTO(freep) char *line = xasprintf("%s %s", key, value);
 
-        line = xasprintf("%s %s", key, value);
         return set_line(entry, line);
 }
 
@@ -202,19 +199,19 @@ static int parse_key(Parser *p, const char *line)
 
 static int parse_line(Parser *p, const TextLine *l)
 {
-        AUTO(freep) char *line = strndup(l->s, l->len);
+        AUTO(freep) char *line = xstrndup(l->s, l->len);
         const char *text;
 
-        if (!line)
-                return -ENOMEM;
         text = line + strspn(line, BLANKS);
         if (!*text) {
                 if (l->size <= 1) /* a line of blanks does not end a section in Proxmox VE */
                         p->is_open = false;
                 return 0;
         }
-        if (*text == '#' || (text != line && p->current == NO_ENTRY))
-                return strlist_adds(&p->entries->comments, line);
+        if (*text == '#' || (text != line && p->current == NO_ENTRY)) {
+                strlist_append(&p->entries->comments, line);
+                return 0;
+        }
         return text == line ? parse_header(p, line) : parse_key(p, text);
 }
 
@@ -281,9 +278,7 @@ int multipath_entries_copy_own(const MultipathEntries *file, MultipathEntries *e
                         if (!is_own_line(entry, entry->lines.items[i]))
                                 continue;
                         copy = multipath_entries_ensure(extras, entry->wwid);
-                        r = copy ? set_line(copy, entry->lines.items[i]) : -ENOMEM;
-                        if (r < 0)
-                                return r;
+                        r = TRY(copy ? set_line(copy, entry->lines.items[i]) : -ENOMEM);
                         is_changed |= r > 0;
                 }
         return is_changed;

@@ -53,7 +53,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
         path = xasprintf("%s/%s", c->paths.cluster, call->name);
         r = fs_read_file(path, MULTIPATH_CONFIG_MAX, &call->bytes, &call->len);
         if (r == -ENOENT) {
-                call->bytes = strdup("");
+                call->bytes = xstrdup("");
                 return call->bytes ? 0 : error_oom(err);
         }
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, fs_strerror(r)) : 0;

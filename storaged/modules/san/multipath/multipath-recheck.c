@@ -28,9 +28,9 @@
 
 static bool has_file(const Core *c, const char *name)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, name);
 
-        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+        return access(path, F_OK) == 0;
 }
 
 static bool may_use_luns(const Core *c, const StorageConfig *s)
@@ -121,9 +121,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
         if (!has_file(c, MULTIPATHD_PID_FILE))
                 return BACKGROUND_E_AGAIN;
 
-        r = has_storage_on_map(j, &storages, err);
-        if (r < 0)
-                return r;
+        r = TRY(has_storage_on_map(j, &storages, err));
         return r > 0 ? update_drop_in(j, err) : BACKGROUND_E_AGAIN;
 }
 

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
+#include "base/alloc.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "wire/config/section-edit.h"
@@ -122,10 +123,9 @@ static void put_head(const TextLine *l, StrList *typed, StrList *read, StrBuf *b
         }
         for (size_t i = 0; i < read->n; i++)
                 is_again |= str_eq(read->items[i], wwid) && !str_eq(typed->items[i], text);
-        if (strlist_adds(typed, text) < 0 || strlist_adds(read, wwid) < 0)
-                strbuf_add(b, l->s, l->len);
-        else
-                strbuf_addf(b, "%s %s", is_again ? "again:" : "wwid:", wwid);
+        strlist_append(typed, text);
+        strlist_append(read, wwid);
+        strbuf_addf(b, "%s %s", is_again ? "again:" : "wwid:", wwid);
 }
 
 int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err)
@@ -141,7 +141,7 @@ int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, cha
         }
         strbuf_adds(&b, "");
         if (r >= 0 && strbuf_error(&b) < 0)
-                r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0)
                 *ret = strbuf_take(&b);
         return r;
@@ -156,7 +156,7 @@ static size_t get_key(const TextLine *l, const char **ret)
 int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
 {
         AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
-        int r = textfile_read(bytes, len, TEXTFILE_TRIM, &t);
+        int r = TRY(textfile_read(bytes, len, TEXTFILE_TRIM, &t));
 
         for (size_t i = 0; r >= 0 && i < t.n_lines; i++) {
                 const char *key, *other;
@@ -220,12 +220,10 @@ static bool ends_in_section(const SectionEdit *e)
 int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const char *alias, StrBuf *ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES);
+        TRY(section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES));
         size_t head = 0, old = 0, n = e.text.n_lines;
         StrBuf *to;
 
-        if (r < 0)
-                return r;
         find_section(&e.text, wwid, &head, &old);
         const size_t anchor = old < n ? old : head;
         to = section_edit_after(&e, (unsigned) (anchor < n ? anchor + 1 : n));
@@ -237,9 +235,7 @@ int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const 
                 section_edit_drop(&e, (unsigned) old + 1);
         if (head == n)
                 strbuf_addc(to, '\n');
-        r = section_edit_finish(&e, ret);
-        if (r < 0)
-                return r;
+        TRY(section_edit_finish(&e, ret));
         return head == n || alias;
 }
 

@@ -13,17 +13,15 @@
 #include "modules/san/lun/lun.h"
 #include "modules/san/vg/setup.h"
 #include "modules/san/vg/vg.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 int setup_get_pairs(json_object *plan, Pairs *ret)
 {
-        int r = pairs_add(ret, "vgname", json_get_string(plan, "vgname"));
-
+        TRY(pairs_add(ret, "vgname", json_get_string(plan, "vgname")));
         json_object_object_foreach (json_get(plan, "properties"), key, value)
-                if (r >= 0 && value)
-                        r = pairs_add(ret, key, json_object_get_string(value));
-        if (r < 0)
-                return r;
+                if (value)
+                        TRY(pairs_add(ret, key, json_object_get_string(value)));
         /* Mark the storage as shared even on a single node, because other nodes may join later. */
         return pairs_add(ret, "shared", "1");
 }
@@ -75,11 +73,11 @@ static int check_node(json_object *plan, const StrList *bystanders, json_object 
         const char *name = json_get_string(node, "node"), *wwid = json_get_string(plan, "wwid");
         json_object *row;
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
-        AUTO_JSON *part = json_object_new_object();
+        AUTO_JSON *part = json_empty_object();
 
-        if (json_add(part, "luns", json_object_get(json_get(matrix, "luns"))) < 0 ||
-            json_push(json_ensure(part, "nodes", json_object_new_array), json_object_get(node)) < 0 ||
-            vg_check_lun(part, wwid, &needs, NULL, &reasons) < 0)
+        json_set_or_null(part, "luns", json_object_get(json_get(matrix, "luns")));
+        json_array_append(json_ensure(part, "nodes", json_array), json_object_get(node));
+        if (vg_check_lun(part, wwid, &needs, NULL, &reasons) < 0)
                 return -ENOMEM;
         if (reasons.len == 0 && strlist_has(bystanders, name))
                 return 0;
@@ -156,8 +154,7 @@ int job_setup_check(Job *j, json_object *plan, json_object **ret, struct storage
         AUTO_JSON *verdict = dry_run_result_new();
 
         job_rename(j, "check", json_get_string(plan, "wwid"));
-        if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        JSON_SET(verdict, J_STRING("locking", json_get_string(plan, "locking")));
         TRY(check_fields(j, plan, verdict, err));
         TRY(vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan), &bystanders,
                                err));

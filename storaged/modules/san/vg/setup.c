@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
@@ -50,13 +51,12 @@ static const char *vg_of(json_object *plan)
 
 static int read_journal(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
-        int r = job_record_read(j, &setup_record_kind, storage, ret, err);
+        int r = TRY(job_record_read(j, &setup_record_kind, storage, ret, err));
 
-        return r >= 0 && !*ret
-                       ? error_set_param(err, -ENOENT, "storage",
-                                         MSG(STORAGE_NO_UNFINISHED_SETUP, "storage '%s' has no unfinished setup"),
-                                         storage)
-                       : r;
+        return !*ret ? error_set_param(err, -ENOENT, "storage",
+                                       MSG(STORAGE_NO_UNFINISHED_SETUP, "storage '%s' has no unfinished setup"),
+                                       storage)
+                     : r;
 }
 
 static int write_journal(Job *j, json_object *plan, struct storaged_error *err)
@@ -86,14 +86,16 @@ static int add_row(json_object *rows, json_object *journal)
 {
         static const char *const keys[] = { "storage", "vgname", "wwid", "locking", "step", "user",
                                             "node",    "time",   "upid", "error",   NULL };
-        json_object *row = json_push_object(rows), *made = json_ensure(row, "made", json_object_new_array);
+        json_object *row = json_push_object(rows), *made = json_ensure(row, "made", json_array);
         int r = json_copy_members(row, journal, keys);
 
         message_code_annotate(row, "error");
         if (r < 0 || !json_get(journal, "vg_uuid"))
                 return r;
         row = json_push_object(made);
-        return json_add_string(row, "type", "vg") < 0 ? -ENOMEM : json_add_string(row, "id", vg_of(journal));
+        JSON_SET(row, J_STRING("type", "vg"));
+        JSON_SET(row, J_STRING("id", vg_of(journal)));
+        return 0;
 }
 
 /* Lists the unfinished setups. A damaged journal is left out; the next setup of that name reports it. */
@@ -102,11 +104,11 @@ int job_setup_list(Job *j, json_object **ret, struct storaged_error *err)
         AUTO(record_list_deinit) RecordList list = { 0 };
         int r = job_record_list(j, &setup_record_kind, &list, err);
 
-        *ret = json_object_new_array();
+        *ret = json_array();
         for (size_t i = 0; r >= 0 && i < list.n; i++)
                 if (list.items[i].data && add_row(*ret, list.items[i].data) < 0)
-                        r = error_oom(err);
-        return r >= 0 && !*ret ? error_oom(err) : r;
+                        return error_oom(err);
+        return r;
 }
 
 /* --- checking the LUN, and creating or removing its volume group */
@@ -122,8 +124,8 @@ static int list_users(const Core *c, json_object *plan, StrList *ret, struct sto
         TRY(vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err));
         TRY(vg_list_other_members(c, &bystanders, ret, err));
         /* Fall back to this node if all of the storage's nodes have left the cluster. */
-        if (ret->n == 0 && strlist_adds(ret, c->node) < 0)
-                return error_oom(err);
+        if (ret->n == 0)
+                strlist_append(ret, c->node);
         return 0;
 }
 
@@ -211,8 +213,7 @@ static int create_group(Job *j, void *data, struct storaged_error *err)
 
         TRY(job_vg_create(j, s->vg, err));
         TRY(read_group(j, s->plan, &group, err));
-        if (json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
-                return error_oom(err);
+        JSON_SET(s->plan, J_STRING("vg_uuid", json_get_string(group, "uuid")));
         return 0;
 }
 
@@ -351,7 +352,7 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (r >= 0) {
-                *ret = json_object_new_object();
+                *ret = json_empty_object();
                 (void) json_copy_members(*ret, plan, (const char *const[]) { "storage", "vgname", NULL });
                 return remove_journal(j, plan, err);
         }
@@ -359,7 +360,7 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
                 return r;
         if (json_get(plan, "vg_uuid"))
                 job_log(j, "volume group %s was created and stays until the setup is resumed or undone", vg_of(plan));
-        (void) json_add_string(plan, "error", err->text);
+        JSON_SET(plan, J_STRING("error", err->text));
         if (write_journal(j, plan, &why) < 0)
                 job_log(j, "%s", why.text);
         return r;
@@ -389,7 +390,7 @@ int job_setup_resume(Job *j, const char *storage, const char *user, json_object 
         TRY(become_task(j, user, err));
         job_plan(j, outline);
         TRY(read_journal(j, storage, &plan, err));
-        (void) json_add_string(plan, "user", user);
+        JSON_SET(plan, J_STRING("user", user));
         return finish(j, plan, run_rest(j, plan, err), ret, err);
 }
 

@@ -35,9 +35,9 @@ static void accept_deinit(Accept *a)
 static int find_luns_in_use(Job *j, Accept *a, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = job_group_ask_active(j, a->call->vg, (const char *const *) a->nodes.items, &answers, err);
 
-        for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++) {
+        TRY(job_group_ask_active(j, a->call->vg, (const char *const *) a->nodes.items, &answers, err));
+        for (const NodeAnswer *one = answers.items; one < answers.items + answers.n; one++) {
                 json_object *volume, *lun;
 
                 if (!one->data)
@@ -57,7 +57,7 @@ static int find_luns_in_use(Job *j, Accept *a, struct storaged_error *err)
                                         strlist_append(&a->in_use, json_object_get_string(lun) ?: "");
                 }
         }
-        return r;
+        return 0;
 }
 
 static int record(Job *j, const Accept *a, struct storaged_error *err)
@@ -106,11 +106,16 @@ static int accept_for(Job *j, const VgCall *call, const char *storage, struct st
 
         if (!s || (s->nodes.n > 0 && !strlist_has(&s->nodes, c->node)))
                 return 0;
-        a.type = strdup(s->type_name);
+        a.type = xstrdup(s->type_name);
         a.is_shared = s->is_shared;
         a.is_disabled = s->is_disabled;
-        r = s->is_shared ? sharing_list_nodes(c, s, &a.nodes) : strlist_adds(&a.nodes, c->node);
-        if (r < 0 || !a.type)
+        if (s->is_shared) {
+                r = sharing_list_nodes(c, s, &a.nodes);
+        } else {
+                strlist_append(&a.nodes, c->node);
+                r = 0;
+        }
+        if (r < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         TRY(find_luns_in_use(j, &a, err));
         TRY(record(j, &a, err));
@@ -125,10 +130,8 @@ int job_vg_accept(Job *j, const VgCall *call, const StrList *storages, struct st
         bool is_done = false;
 
         for (size_t i = 0; i < storages->n; i++) {
-                int r = accept_for(j, call, storages->items[i], err);
+                int r = TRY(accept_for(j, call, storages->items[i], err));
 
-                if (r < 0)
-                        return r;
                 is_done |= r > 0;
         }
         return is_done ? 0

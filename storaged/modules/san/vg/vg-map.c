@@ -50,9 +50,7 @@ int job_vg_map_lun(Job *j, const char *wwid, job_part check, void *data, struct 
         int r;
 
         job_log(j, "LUN %s has no multipath map yet: allowing it on all nodes", wwid);
-        r = job_multipath_set_allowed(j, wwid, true, err);
-        if (r < 0)
-                return r;
+        r = TRY(job_multipath_set_allowed(j, wwid, true, err));
         is_added = r > 0;
 
         r = wait_for_maps(j, wwid, err);

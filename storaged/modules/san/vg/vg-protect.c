@@ -36,9 +36,7 @@ static int check_pve(Job *j, const char *storage, struct storaged_error *err)
 
         if (!pve_is_host(job_get_core(j)))
                 return 0;
-        r = job_managed_get(j, storage, err);
-        if (r < 0)
-                return r;
+        r = TRY(job_managed_get(j, storage, err));
         if (r == 0)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(STORAGE_NOT_MANAGED, "storage '%s' is not managed: run `pvesm manage %s` first"),
@@ -61,7 +59,7 @@ int job_vg_check_protectable(Job *j, const char *vg, struct storaged_error *err)
                                                              "manager, or no shared storage uses it"),
                                  vg);
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = check_pve(j, storages.items[i], err);
+                TRY(check_pve(j, storages.items[i], err));
         return r;
 }
 
@@ -117,7 +115,7 @@ void vg_protect_on_defined(Job *j, const Defining *d)
 int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
-        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+        int r = TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
 
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 AUTO(freep) char *record = NULL;

@@ -94,7 +94,7 @@ static int read_lock(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-static int find_storages(const Config *config, Writer *m, struct storaged_error *err)
+static void find_storages(const Config *config, Writer *m)
 {
         strlist_deinit(&m->storages);
         m->is_thin = false;
@@ -105,10 +105,8 @@ static int find_storages(const Config *config, Writer *m, struct storaged_error 
                 if (!vg || str_skip(m->name, vg) != m->node - 1)
                         continue;
                 m->is_thin |= storage_is_thin(s);
-                if (strlist_adds(&m->storages, s->id) < 0)
-                        return error_oom(err);
+                strlist_append(&m->storages, s->id);
         }
-        return 0;
 }
 
 /*
@@ -123,7 +121,7 @@ static int recover_own(Job *j, Writer *m, struct storaged_error *err)
         if (!m->was_left)
                 return 0;
         m->was_left = false;
-        TRY(find_storages(c->config, m, err));
+        find_storages(c->config, m);
         for (size_t i = 0; i < m->storages.n; i++)
                 storage_clean_up(c, m->storages.items[i]);
         return 0;
@@ -138,9 +136,8 @@ static int remember_held(Job *j, Writer *m, struct storaged_error *err)
         if (lost_usec == m->lost_usec)
                 return 0;
         strlist_deinit(&m->held);
-        r = lost_usec > 0 ? job_held_volumes(j, m->node, &m->held, err) : 0;
-        if (r >= 0)
-                m->lost_usec = lost_usec;
+        r = TRY(lost_usec > 0 ? job_held_volumes(j, m->node, &m->held, err) : 0);
+        m->lost_usec = lost_usec;
         return r;
 }
 
@@ -177,7 +174,7 @@ static int is_writer_gone(Job *j, const Writer *m, struct storaged_error *err)
 
 static int recover_other(Job *j, Writer *m, struct storaged_error *err)
 {
-        TRY(find_storages(job_get_core(j)->config, m, err));
+        find_storages(job_get_core(j)->config, m);
         TRY(remember_held(j, m, err));
         TRY(job_in_io_thread(j, read_lock, m, err));
         if (!TRY(is_writer_gone(j, m, err)))
@@ -192,13 +189,11 @@ static int follow(Job *j, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
         Writer *m = data;
-        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_writer_locks, &names, err) : 0;
+        int r = TRY(membership_is_quorate(c->members) ? job_in_io_thread(j, list_writer_locks, &names, err) : 0);
 
-        if (r < 0 || !strlist_has(&names, m->name))
+        if (!strlist_has(&names, m->name))
                 return r;
-        r = str_eq(m->node, c->node) ? recover_own(j, m, err) : recover_other(j, m, err);
-        if (r < 0)
-                return r;
+        TRY(str_eq(m->node, c->node) ? recover_own(j, m, err) : recover_other(j, m, err));
         return BACKGROUND_E_AGAIN;
 }
 

@@ -26,6 +26,7 @@
 #include "modules/members/runtime.h"
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/record-kinds.h"
+#include "wire/json-literal.h"
 
 #define DIR_BACKUP "/var/lib/storaged/backup"
 #define FILE_ARCHIVE DIR_BACKUP "/tree.new"
@@ -59,8 +60,9 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
                                ".",
                                NULL };
 
-        if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
+        if (!path)
                 return error_oom(err);
+        name = xasprintf(DIR_BACKUP "/before-separating-%s.tar.gz", node);
         TRY(job_member_read(j, "/etc/pve/.members", &members, NULL, err)); /* proves that the tree is mounted */
         TRY(job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err));    /* tar keeps the mode of an existing file */
         TRY(job_run(j, argv, TIMEOUT_S, &result, err));
@@ -86,9 +88,9 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
 static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = job_member_list(j, dir, &names, err);
+        int r = TRY(job_member_list(j, dir, &names, err));
 
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
+        for (size_t i = 0; i < names.n; i++)
                 if (!strlist_has(kept, names.items[i]))
                         r = remove_entry(j, dir, names.items[i], err);
         return r;
@@ -134,9 +136,8 @@ static int drop_rights(Job *j, UserConfig *u, void *files, struct storaged_error
 static int forget_guests(Job *j, const char *node, const char *kind, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "/etc/pve/nodes/%s/%s", node, kind) < 0 ? error_oom(err)
-                                                                         : job_member_list(j, dir, &files, err);
+        AUTO(freep) char *dir = xasprintf("/etc/pve/nodes/%s/%s", node, kind);
+        int r = job_member_list(j, dir, &files, err);
 
         VEC_EACH (file, &files) {
                 char rules[32];
@@ -177,9 +178,9 @@ static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, 
 
         if (!(kind->flags & RECORD_BY_VOLUME))
                 return job_member_remove_records(j, kind, storage, err);
-        r = job_in_io_thread(j, list_names, &(Listing) { kind, &names }, err);
+        r = TRY(job_in_io_thread(j, list_names, &(Listing) { kind, &names }, err));
         VEC_EACH (name, &names)
-                if (r >= 0 && str_skip(str_skip(*name, storage) ?: "", "%3A"))
+                if (str_skip(str_skip(*name, storage) ?: "", "%3A"))
                         r = job_member_remove_records(j, kind, *name, err);
         return r;
 }
@@ -328,8 +329,8 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 
 static int drop_fence_device(Job *j, const char *node, struct storaged_error *err)
 {
-        AUTO_JSON *no_pairs = json_object_new_object();
-        int r = no_pairs ? job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, node, no_pairs }, err) : error_oom(err);
+        AUTO_JSON *no_pairs = json_empty_object();
+        int r = job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, node, no_pairs }, err);
 
         return r == -ENOENT ? 0 : r;
 }

@@ -22,6 +22,7 @@
 #include "modules/members/services.h"
 #include "modules/separate/isolate/tree.h"
 #include "modules/separate/record-kinds.h"
+#include "wire/json-literal.h"
 
 #define WAIT_S 120
 
@@ -82,19 +83,18 @@ int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
 static int recall(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL, *text = NULL;
-        int r = str_printf(&name, "%s/%s", node, step) < 0
-                        ? error_oom(err)
-                        : job_record_read_text(j, &isolation_record_kind, name, &text, err);
+        int r;
 
+        name = xasprintf("%s/%s", node, step);
+        r = job_record_read_text(j, &isolation_record_kind, name, &text, err);
         return text ? coroconf_parse(text, ret, err) : r;
 }
 
 /* Saves corosync.conf for the undo of a step, or removes that copy if `text` is NULL. */
 static int store(Job *j, const char *node, const char *step, const char *text, struct storaged_error *err)
 {
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = xasprintf("%s/%s", node, step);
 
-        name = xasprintf("%s/%s", node, step);
         return text ? job_record_write_text(j, &isolation_record_kind, name, text, job_get_lock(j), err)
                     : job_record_remove(j, &isolation_record_kind, name, job_get_lock(j), err);
 }
@@ -132,7 +132,7 @@ int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *
         int r = recall(j, node, "device", &before, err);
 
         if (before && coroconf_get_device(before))
-                r = job_qdevice_enable(j, coroconf_get_device(before), err);
+                r = TRY(job_qdevice_enable(j, coroconf_get_device(before), err));
         return r < 0 || !before ? r : store(j, node, "device", NULL, err);
 }
 
@@ -164,13 +164,15 @@ static int restore_overrides(Job *j, json_object *conf, void *before, struct sto
         int r = CONF_E_UNCHANGED;
 
         (void) j;
-        if (coroconf_count_nodes(conf) != coroconf_count_nodes(before))
+        if (!quorum || coroconf_count_nodes(conf) != coroconf_count_nodes(before))
                 return r;
         for (size_t i = 0; r >= 0 && i < sizeof(keys) / sizeof(keys[0]); i++) {
                 const char *value = json_get_string(json_get(before, "quorum"), keys[i]);
 
-                if (value && !str_eq(value, json_get_string(quorum, keys[i])))
-                        r = json_add_string(quorum, keys[i], value);
+                if (value && !str_eq(value, json_get_string(quorum, keys[i]))) {
+                        JSON_SET(quorum, J_STRING(keys[i], value));
+                        r = 0;
+                }
         }
         return r < 0 ? error_oom(err) : r;
 }
