@@ -10,8 +10,8 @@ $(patsubst %.c,$(B)/obj/%.o,$(shell grep -rl --include='*.c' STORAGED_VERSION st
 deb: ## packages for this machine's Debian release, in build/deb
 	$(Q)tools/make-deb . "$(DEBS)"
 
-apt-repo: ## add them to the apt repository DIR=, signed with the GnuPG key KEY=
-	$(Q)tools/make-apt-repo "$(DEBS)" "$(DIR)" "$(KEY)"
+apt-repo: $(filter deb,$(MAKECMDGOALS)) ## add them to the signed apt repository DIR= (build/apt), which nodes reach at URL=
+	$(Q)tools/make-apt-repo "$(DEBS)" "$(or $(DIR),build/apt)" "$(KEY)" "$(URL)"
 
 dist: ## source tarball of the last commit with the built web interface, in build/
 	$(Q)test -e .git || { echo "make dist needs a git clone" >&2; exit 1; }

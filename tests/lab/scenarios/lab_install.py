@@ -113,11 +113,12 @@ class OneNode(InstallCase):
         def has_nfs():
             return next(t["plugin"] for t in self.data("schema")["types"] if t["type"] == "nfs")
 
-        make, use = blocks("An apt repository", "docs/reference/install.md")
+        make, use = blocks("Add the repository to each node", "docs/start/packages.md")
         with debs.signing_key() as env:
-            run("sh", "-c", make.replace("/srv/apt", self.lab.share + "/apt"), env=dict(env, DEBS=debs.current()), cwd=REPO, timeout=SLOW)
+            run("sh", "-c", make.replace("/srv/apt", self.lab.share + "/apt"), env=dict(env, DEBS=debs.current(), URL="file:/srv/apt"),
+                cwd=REPO, timeout=SLOW)
         self.assertFalse(has_nfs())
-        self.sh("ln -s /share/apt /srv/apt\n" + use)
+        self.sh("ln -s /share/apt /srv/apt\n" + use + "apt-get install -y --no-install-recommends storaged-nfs")
         self.assertTrue(has_nfs())
 
     def upgrade_under_a_writer(self):

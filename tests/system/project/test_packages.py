@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.lib.base.harness import REPO, main, needs_program, needs_root, run
+from tests.lib.base.harness import REPO, Run, main, needs_program, needs_root, run
 from tests.lib.releases import debs
 from tests.lib.web.browser import BUILT, needs_web
 
@@ -41,7 +41,7 @@ class Release(unittest.TestCase):
 
     def test_only_the_ceph_package_needs_ceph(self):
         self.assertEqual([name for name, depends in field("Depends").items() if "librados" in depends], ["storaged-ceph"])
-        self.assertEqual([name for name, depends in field("Depends").items() if "libvirt" in depends], ["storaged-libvirt"])
+        self.assertEqual({name for name, depends in field("Depends").items() if "libvirt" in depends}, {"storaged-libvirt", "storaged-for-libvirt"})
 
     def test_no_package_displaces_another(self):
         for name in ("Conflicts", "Breaks", "Replaces"):
@@ -114,12 +114,13 @@ class Release(unittest.TestCase):
                 self.assertNotEqual(r.rc, 0)
                 self.assertIn(text, r.err)
 
-            refused("usage", "KEY=")
+            refused("invalid URL 'server/apt'", "URL=server/apt")
             refused("cannot sign with key 'unknown'", "KEY=unknown")
             refused("run make deb", f"DEBS={self.dir}")
             self.assertFalse(repo.exists())
             for _ in range(2):
                 make(*good, env=env)
+            refused("is signed with the key", "KEY=", f"XDG_DATA_HOME={self.dir}")
             published = next(repo.glob("pool/*/storaged_*.deb"))
             published.write_text("an earlier build")
             refused("exists with other content")
@@ -156,6 +157,88 @@ class Release(unittest.TestCase):
         make("-j2", "install", f"DESTDIR={self.dir}", cwd=self.dir / "clone")
         self.assertEqual(run(self.dir / "usr/sbin/storaged", "--version").out, f"storaged {debs.version()}\n")
         self.assertIn("USAGE: pvesm", run(self.dir / "usr/sbin/pvesm", "help").out)
+
+
+class Apt:
+    """The real apt with files of its own. It knows the repository, and a copy of the index of this machine's Debian release."""
+
+    def __init__(self, top: Path, sources: Path, debian: Path, installed: str = "") -> None:
+        self.top = top
+        for folder in "etc/apt/sources.list.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial", "var/cache/apt/archives/partial":
+            (top / folder).mkdir(parents=True)
+        shutil.copy(sources, top / "etc/apt/sources.list.d/storaged.sources")
+        (top / "etc/apt/sources.list").write_text(f"deb [trusted=yes] file:{debian} ./\n")
+        (top / "status").write_text(installed)
+        (top / "apt.conf").write_text(f'Dir "{top}"; Dir::State::status "{top}/status"; APT::Sandbox::User "root";\n')
+
+    def get(self, *words: str, check: bool = True) -> Run:
+        return run("apt-get", *words, env=dict(os.environ, APT_CONFIG=str(self.top / "apt.conf")), cwd=self.top, check=check, timeout=SLOW)
+
+    def plan(self, *words: str) -> tuple[set[str], set[str]]:
+        """Returns the packages that `apt-get install` would install, and those that it would remove."""
+        lines = [line.split() for line in self.get("--simulate", "install", *words).lines if line]
+        return {line[1] for line in lines if line[0] == "Inst"}, {line[1] for line in lines if line[0] == "Remv"}
+
+
+@needs_program("apt-ftparchive")
+@needs_program("gpg")
+class Metapackages(unittest.TestCase):
+    # The relations are those of Proxmox VE's package.
+    PROXMOX_QEMU = ("Package: pve-qemu-kvm\nStatus: install ok installed\nVersion: 10\nArchitecture: all\nMaintainer: nobody\nDescription: stand-in\n"
+                    "Provides: qemu-system-arm, qemu-system-x86, qemu-utils\n"
+                    "Conflicts: qemu-kvm, qemu-system-arm, qemu-system-common, qemu-system-x86, qemu-utils\n")
+    COMMON = {"storaged", "storaged-lvm", "storaged-iscsi", "storaged-nvme", "storaged-nfs", "storaged-ceph", "multipath-tools", "nfs-common"}
+
+    def setUp(self) -> None:
+        self.dir = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.repo = self.dir / "the repository"
+        (self.dir / "debian").mkdir()
+        (self.dir / "debian/Packages").write_text(run("apt-cache", "dumpavail", timeout=SLOW).out, encoding="utf-8")
+        self.publish()
+        (self.sources,) = self.repo.glob("*.sources")
+
+    def publish(self, *words: str) -> None:
+        make("apt-repo", f"DIR={self.repo}", f"DEBS={debs.current()}", f"XDG_DATA_HOME={self.dir}", *words)
+
+    def node(self, installed: str = "") -> Apt:
+        apt = Apt(self.dir / "node", self.sources, self.dir / "debian", installed)
+        apt.get("update", "--error-on=any")
+        return apt
+
+    def test_debian_gets_all_that_libvirt_guests_need(self) -> None:
+        apt = self.node()
+        needed = self.COMMON | {"storaged-pvesm", "storaged-clusterfs", "storaged-libvirt", "corosync", "libvirt-daemon-system",
+                                "qemu-system-x86", "qemu-block-extra"}
+        for option in "--install-recommends", "--no-install-recommends":
+            installed, _ = apt.plan(option, "storaged-for-libvirt")
+            self.assertEqual(needed - installed, set(), option)
+            self.assertNotIn("storaged-pve", installed)
+        apt.get("download", "storaged-for-libvirt")  # refuses a package whose signature or checksum is wrong
+        self.assertEqual(len(list(apt.top.glob("storaged-for-libvirt_*.deb"))), 1)
+
+    def test_proxmox_ve_keeps_its_own_packages(self) -> None:
+        apt = self.node(self.PROXMOX_QEMU)
+        for option in "--install-recommends", "--no-install-recommends":
+            installed, removed = apt.plan(option, "storaged-for-proxmox")
+            self.assertEqual((self.COMMON | {"storaged-pve"}) - installed, set(), option)
+            self.assertEqual(installed & {"storaged-pvesm", "storaged-clusterfs", "storaged-libvirt", "qemu-utils"}, set())
+            self.assertEqual(removed, set())
+        self.assertEqual(apt.plan("storaged-for-libvirt")[1], set(), "the wrong metapackage must not displace QEMU either")
+
+    def test_nodes_accept_later_runs_but_no_other_key(self) -> None:
+        apt = self.node()
+        self.publish()
+        apt.get("update", "--error-on=any")
+        self.assertEqual(list(self.repo.rglob("*.key")), [], "the secret key is not published")
+        with debs.signing_key() as env:
+            make("apt-repo", f"DIR={self.repo}", f"DEBS={debs.current()}", env=env)
+        shutil.rmtree(apt.top / "var/lib/apt/lists")
+        self.assertIn("is not signed", apt.get("update", check=False).err)
+
+    def test_address_stays_until_another_is_given(self) -> None:
+        self.publish("URL=http://packages.example/apt")
+        self.publish()
+        self.assertIn("\nURIs: http://packages.example/apt\n", self.sources.read_text())
 
 
 if __name__ == "__main__":
