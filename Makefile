@@ -180,8 +180,8 @@ $(B)/storaged-ovf: $(B)/obj/storaged/helpers/ovf/main.o $(B)/libstoraged.a
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a
 	$(link) $^ $(LIBS_PVESM)
 
-all: $(B)/pvecm $(B)/pveum $(B)/ha-manager
-$(B)/pvecm $(B)/pveum $(B)/ha-manager: | $(B)/pvesm
+all: $(B)/storagectl $(B)/pvecm $(B)/pveum $(B)/ha-manager
+$(B)/storagectl $(B)/pvecm $(B)/pveum $(B)/ha-manager: | $(B)/pvesm
 	$(Q)ln -sf pvesm $@
 
 # plugins/NAME/plugin.mk sets NAME_LIBS if it links more than plugins/common needs, and NAME_SRC if it has subfolders.

@@ -24,8 +24,8 @@ step_1() {{ fault path-down 1 2; on 1 {ARRAY_ANSWERS.format(1)}; fault path-up 1
 
 
 def readme_commands():
-    """The commands that the README quotes from the demo, with their prompts."""
-    commands = re.findall(r"^n\d# .*", Path(REPO, "README.md").read_text(encoding="utf-8"), re.M)
+    """The commands that the README quotes from the demo, with their prompts. The demo calls the program by its other name."""
+    commands = re.findall(r"^n\d# .*", Path(REPO, "README.md").read_text(encoding="utf-8").replace("# storagectl", "# pvesm"), re.M)
     assert "n1# pvesm add lvm ibm --vgname ibm" in commands, commands
     return commands
 

@@ -213,7 +213,7 @@ class OneNode(InflateCase):
         self.restart(1)
         self.run_on(1, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
         self.addCleanup(self.restart, 1)
-        blocks = [Manual().block("howto/leave.md", words)
+        blocks = [Manual().block("reference/lun-format.md", words)
                   for words in ("lvchange -ay -K", "qemu-img convert", "for layer", "for layer", "lvchange -an")]
         self.run_on(1, "".join(blocks).replace("vm-100", "vm-111").replace("/srv/", "/share/"))
         rescued = pathlib.Path(self.lab.share, "rescued.raw")

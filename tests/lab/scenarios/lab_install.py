@@ -68,11 +68,9 @@ class OneNode(InstallCase):
                    self.plugin_from_a_signed_repository, self.upgrade_under_a_writer, self.removal)
 
     def first_commands(self):
-        install, use = blocks("Install", "README.md")
-        after_the_build = install.split("cd build/deb\n")[1]
-        self.assertLessEqual(set(blocks("One node", "docs/start/packages.md")[0].splitlines()), set((install + use).splitlines()))
+        install, use = blocks("One node", "docs/start/packages.md")
         self.assertNotIn("qemu-utils", self.installed())
-        self.sh(after_the_build.replace("pvesm user add", "echo long-enough | pvesm user add"))
+        self.sh(install.replace("storagectl user add", "echo long-enough | storagectl user add"))
         self.assertIn('"ticket"', self.sh("curl -sSfk -d username=admin@pve -d password=long-enough https://localhost:8006/api2/json/access/ticket"))
         self.assertIn(f"successfully created '{VOLUME}'", self.sh(use))
         self.assertNotIn("librados2", self.installed())
@@ -290,7 +288,7 @@ class ThreeNodes(InstallCase):
         self.everywhere(install)
         san.add_account(self.lab, "cluster", "cluster-secret")
         login = re.sub(r"iqn\S+", f"{san.TARGET} --portals {net.PORTALS[2]}", login)  # tgt does not announce its other portals
-        self.sh(login.replace("10.0.0.201", net.PORTALS[0]).replace("pvesm", "echo cluster-secret | setsid -w pvesm"))
+        self.sh(login.replace("10.0.0.201", net.PORTALS[0]).replace("storagectl", "echo cluster-secret | setsid -w storagectl"))
         self.sh(re.sub(r"\b3[0-9a-f]{32}\b", san.wwid(1), create))
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 

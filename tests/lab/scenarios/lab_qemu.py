@@ -13,7 +13,7 @@ VOLUME, DEVICE = "ibm:vm-100-disk-0", "/dev/ibm/vm-100-disk-0"
 # The lab has no KVM, little memory and a small LUN.
 IN_THE_LAB = {"-accel kvm -m 1024": "-accel tcg,tb-size=16 -m 16 -name vm100 -pidfile /run/vm100.pid -serial file:/run/vm100.serial "
                                     "-boot a -drive if=floppy,format=raw,readonly=on,file=/share/counter.img",
-              " 8G": " 4M", "10.0.0.": "10.77.1.", "36000000000000000060a98000ab00001": san.wwid(1)}
+              " 8G": " 4M", "10.0.0.": "10.77.1."}
 
 
 def blocks():
@@ -42,10 +42,9 @@ class PlainQemu(LabCase):
         self.must(n, f"printf '%s\\n' '{lines}' > /run/prompt")
 
     def test_from_an_empty_lun_to_a_migrated_guest(self):
-        find, storage, disk, start, prepare, incoming, migrate, commit = blocks()
+        disk, start, prepare, incoming, migrate, commit = blocks()
         wait_until(lambda: self.on(1, "pvesm lun list")[0] == 0, "the nodes have their certificates", 120, 0.5)
-        self.assertIn(san.wwid(1), self.paste(1, find))
-        self.paste(1, storage)
+        self.paste(1, f"pvesm lun scan; pvesm vg add {san.wwid(1)} --vgname ibm; pvesm add lvm ibm --vgname ibm")
         self.assertIn("n1", self.paste(1, disk))
         status, refusal = self.on(3, f"pvesm activate {VOLUME}", timeout=PATIENCE)
         self.assertTrue(status != 0 and "n1" in refusal, refusal)

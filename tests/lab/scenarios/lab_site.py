@@ -40,7 +40,7 @@ class Steps(SiteCase):
             self.follow(n, "start/libvirt.md", f"--link0 10.0.0.{n}", f"{ROOT_PASSWORD}\nyes\n")
 
     def add_san_storage(self):
-        for command in self.manual.passage("howto/storage.md", "pvesm scan iscsi", "pvesm add lvm"):
+        for command in self.manual.passage("howto/storage.md", "scan iscsi", "add lvm"):
             self.sh(1, command, CHAP_SECRET + "\n")
 
     def create_guest(self):
@@ -90,7 +90,7 @@ class Steps(SiteCase):
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
-        self.follow(1, "howto/ha.md", "pvesm fencing set")
+        self.follow(1, "howto/ha.md", "fencing set")
         self.follow(1, "howto/ha.md", "ha-manager add vm:web")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
 
@@ -186,7 +186,7 @@ class Tutorial(Steps):
         self.assertRegex(self.sh(n, "virsh domblkinfo web vdb"), rf"Capacity: +{6 << 30}\n")
 
     def log_in_to_array(self):
-        for command in self.manual.passage("howto/storage.md", "pvesm scan iscsi", "pvesm add iscsi"):
+        for command in self.manual.passage("howto/storage.md", "scan iscsi", "add iscsi"):
             self.sh(1, command, CHAP_SECRET + "\n")
 
     def make_lun_a_storage(self):
@@ -398,16 +398,16 @@ class Leave(Steps):
         status, plan = self.attempt(1, check)
         self.assertEqual(status, 1, plan)
         self.follow(1, "howto/leave.md", "--thin 0")
-        for words in "pvesm move", "pvesm copy":
-            self.assertIn(self.manual.command("howto/leave.md", words), plan)
+        for words in "storagectl move", "storagectl copy":
+            self.assertIn(self.manual.command("howto/leave.md", words), plan.replace("pvesm ", "storagectl "))
             self.follow(1, "howto/leave.md", words)
         self.sh(2, check)
-        self.sh(2, self.manual.block("howto/leave.md", "pvesm inflate ibm\n"))
+        self.sh(2, self.manual.block("howto/leave.md", "storagectl inflate ibm\n"))
         self.guests_write()
 
     def end_what_needs_storaged(self):
-        self.sh(1, self.manual.quoted("howto/leave.md", "pvesm fencing set"))
-        self.assertEqual(self.sh(1, self.manual.quoted("howto/leave.md", "pvesm work list") + " --output-format json"), "[]")
+        self.sh(1, self.manual.quoted("howto/leave.md", "storagectl fencing set"))
+        self.assertEqual(self.sh(1, self.manual.quoted("howto/leave.md", "storagectl work list") + " --output-format json"), "[]")
         self.follow(1, "howto/leave.md", "vg protect")
 
     def purge_all_nodes(self):

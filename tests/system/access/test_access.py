@@ -175,8 +175,9 @@ class Objects(AccessTest):
     def test_examples_of_the_manual(self):
         self.d.add_dir("fast")
         with open(os.path.join(REPO, "docs/howto/access.md"), encoding="utf-8") as f:
-            script = "".join(re.findall(r"^```sh\n(.*?)^```", f.read(), re.M | re.S))
-        run("sh", "-ec", script, env=dict(self.d.env, PATH=f"{BUILD}:{os.environ['PATH']}"), stdin=PASSWORD.encode())
+            scripts = re.findall(r"^```sh\n(.*?)^```", f.read().partition("## Use LDAP")[0], re.M | re.S)
+        for script in scripts:
+            run("sh", "-ec", script, env=dict(self.d.env, PATH=f"{BUILD}:{os.environ['PATH']}"), stdin=PASSWORD.encode())
         self.assertIn("Datastore.Allocate", Https(self.d).login("ann@pve", PASSWORD)["cap"]["storage"])
 
 

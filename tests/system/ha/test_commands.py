@@ -8,11 +8,13 @@ import signal
 from pathlib import Path
 
 from tests.lib.api import openapi
-from tests.lib.base.harness import BUILD, REPO, main, run, wait_until
+from tests.lib.base.harness import BUILD, main, run, wait_until
 from tests.lib.ha.hacase import PATIENCE, HaCase
+from tests.lib.project.manual import Manual
 
-PAGES = "".join(Path(REPO, "docs", page).read_text(encoding="utf-8") for page in ("howto/ha.md", "ha-outage.md", "reference/ha.md"))
-LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|pvesm) .*", PAGES, re.M)}
+OUTAGE = Manual().read("troubleshooting.md").partition("## An HA guest is down")[2].partition("\n## ")[0]
+PAGES = Manual().read("howto/ha.md") + OUTAGE + Manual().read("reference/ha.md")
+LINES = {line.partition("#")[0].strip() for line in re.findall(r"^(?:ha-manager|storagectl) .*", PAGES, re.M)}
 
 
 class Commands(HaCase):

@@ -11,7 +11,9 @@ from tests.lib.base.harness import REPO, main
 MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
 READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}
 ARCHITECTURE = "docs/dev/architecture.md"
-PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", *READMES.values(), *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
+CONTENTS = "docs/README.md"
+PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", "tests/bench/README.md", *READMES.values(),
+                *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
 TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
 TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
 
@@ -99,9 +101,9 @@ class Docs(unittest.TestCase):
             self.assertCountEqual(re.findall(r"^\| `([\w-]+)` \|", uses, re.M), needs(module), page)
             self.assertEqual(absent_sources(os.path.dirname(page), files), [], page)
 
-    def test_every_page_is_in_the_readme(self):
-        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(\w+/)?[^/]+", page)
-                          and f"({page}" not in read("README.md")], [])
+    def test_every_page_is_in_the_contents(self):
+        listed = [CONTENTS, *(f"docs/{page}" for page in re.findall(r"^\* \[.+?\]\((\S+)\)", read(CONTENTS), re.M))]
+        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(\w+/)?[^/]+", page) and page not in listed], [])
 
     def test_every_decision_has_its_own_number_and_is_in_the_index(self):
         pages = [page for page in PAGES if page.startswith("docs/dev/decisions/0")]
@@ -112,7 +114,7 @@ class Docs(unittest.TestCase):
             self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/dev/decisions/README.md"), page)
 
     def test_old_releases_are_named_only_in_the_upgrade_page(self):
-        allowed = ("docs/upgrade-older.md", "docs/dev/decisions/", "docs/reference/api.md",
+        allowed = ("docs/upgrade.md", "docs/dev/decisions/", "docs/reference/api.md",
                    "docs/dev/records.md", "docs/dev/develop.md", "docs/dev/promises.md")
         pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")

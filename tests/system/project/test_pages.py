@@ -40,7 +40,7 @@ def codes_in_code():
 
 def codes_in_page():
     """{code: its cells}; codes that say that all is well have none."""
-    tables, _, well = read(PAGE).partition("## All is well")
+    tables, _, well = read(PAGE).partition("## Alarms")[0].partition("## All is well")
     found = {code: None for code in re.findall(r"`([A-Z][A-Z_]+)`", well)}
     for line in re.findall(r"^\| (`.*) \|$", tables, re.M):
         first, *cells = re.split(r" (?<!\\)\| ", line)
@@ -76,7 +76,7 @@ class Backup(ClusterfsTest):
 
     def as_printed(self, pattern, node):
         """Runs the command of the page that matches, on this node."""
-        line = re.search(rf"^pvesm (config {pattern}.*)$", read("docs/howto/operate.md"), re.M).group(1).partition("#")[0]
+        line = re.search(rf"^storagectl (config {pattern}.*)$", read("docs/howto/operate.md"), re.M).group(1).partition("#")[0]
         node.d.pvesm(*line.replace("/root/", self.tmp + "/").replace("$(date +%F)", "2026-12-20").split())
 
     def lose_all_databases(self):

@@ -6,7 +6,7 @@ export const accessPage = {
   View: lazyView(() => import('./access'), 'AccessPage'),
   label: translated(['Access', 'Zugriff', '访问控制', 'Доступ']),
   sidebar: { position: 80 },
-  manual: ({ tab }) => (tab === 'realms' || tab === 'factors' ? 'howto/login.html' : 'howto/access.html'),
+  manual: ({ tab }) => (tab === 'realms' || tab === 'factors' ? 'howto/access.html' : 'howto/access.html'),
 } satisfies Page;
 
 export const accountPage = {
@@ -14,5 +14,5 @@ export const accountPage = {
   View: lazyView(() => import('./access'), 'AccountPage'),
   label: translated(['My account', 'Mein Konto', '我的账户', 'Мій обліковий запис']),
   isInUserMenu: true,
-  manual: 'howto/login.html',
+  manual: 'howto/access.html',
 } satisfies Page;

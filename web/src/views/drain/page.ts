@@ -3,5 +3,5 @@ import { lazyView, type Page } from '../../frame/page';
 export const drainPage: Page = {
   address: '/storage/:id/drain',
   View: lazyView(() => import('./drain'), 'DrainPage'),
-  manual: 'howto/drain.html',
+  manual: 'howto/move.html#drain-a-storage',
 };

@@ -6,5 +6,5 @@ export const topPage = {
   View: lazyView(() => import('./top'), 'TopPage'),
   label: translated(['Live I/O', 'Aktuelle E/A', '实时 I/O', 'Поточний ввід-вивід']),
   sidebar: { position: 42 },
-  manual: 'howto/top.html',
+  manual: 'howto/monitoring.html#find-what-is-slow',
 } satisfies Page;
