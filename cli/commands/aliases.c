@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Defines the aliases of commands. Every abbreviation that the previous release accepted must keep working;
- * tests/data/old-commands.txt lists them all. The rule for new names is in docs/internals/develop.md.
+ * tests/data/old-commands.txt lists them all. The rule for new names is in docs/dev/develop.md.
  */
 #include "cli/verbs.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Why a thread that exits the process? Some calls of librados and librbd wait forever, whatever timeouts are set
- * (docs/decisions/0016). The main thread can't be interrupted in such a call. If we only sent the answer and let the
- * call continue, it could still change the volume after another call has got the lock. So host->give_up() sends the
+ * (docs/dev/decisions/0016). The main thread can't be interrupted in such a call. If we only sent the answer and let
+ * the call continue, it could still change the volume after another call has got the lock. So host->give_up() sends the
  * answer and exits the process in one step. The daemon starts a new worker for the next call.
  *
  * Invariant: give_up() runs with the lock held, and every return from a call passes ceph_watch_end(), which takes the

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The actions by which a storage shuts a whole node out (docs/internals/plugin-guide.md, "Fencing a node"). */
+/* The actions by which a storage shuts a whole node out (docs/dev/plugin-guide.md, "Fencing a node"). */
 #include <storaged/plugin.h>
 
 #include "base/str.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An example plugin, whose volumes are files in one directory. It shows how to use the plugin contract, together with
- * docs/internals/plugin-guide.md, and is built and tested like every other plugin. Begin to read at the end of this
+ * docs/dev/plugin-guide.md, and is built and tested like every other plugin. Begin to read at the end of this
  * file.
  *
  * All state is in the directory, so nothing must be restored after a worker was killed. A volume is a file with the

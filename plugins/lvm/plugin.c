@@ -350,7 +350,7 @@ static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
-/* What each one does to guests in a site's routine: docs/decisions/0079-no-lock-manager.md. */
+/* What each one does to guests in a site's routine: docs/dev/decisions/0079-no-lock-manager.md. */
 static int tell_of_locks(const Lvm *l, storaged_finding_fn fn, void *userdata)
 {
         char summary[512], action[320];

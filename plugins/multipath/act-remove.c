@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Removes a LUN from this node, in steps that the core combines (docs/internals/luns.md). All steps can be repeated
+ * Removes a LUN from this node, in steps that the core combines (docs/dev/luns.md). All steps can be repeated
  * after a crash. The order is essential: first prevent that the map is created again, then flush and remove it, then
  * delete its paths, and only then unmap the LUN on the array. In any other order I/O may hang forever. We never wait
  * for the number of a dm device to vanish, because numbers are reused.

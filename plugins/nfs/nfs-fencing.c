@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Fences nodes from an NFS export. NFS has no request to exclude a client, so we run the "export hook", a script that
- * the administrator provides for the server (docs/fence.md).
+ * the administrator provides for the server (docs/howto/fence.md).
  */
 #include "nfs/nfs-fencing.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Computes a caller's privileges by the rules of Proxmox VE (docs/access.md). The deepest path with an ACL for the
- * caller decides, so a check starts at the object's path and goes up.
+ * Computes a caller's privileges by the rules of Proxmox VE (docs/howto/access.md). The deepest path with an ACL for
+ * the caller decides, so a check starts at the object's path and goes up.
  *
  * Each user, token and group has its own sorted list of the ACLs that name it (its "grants"). So the ACLs of other
  * users hardly slow a check down.

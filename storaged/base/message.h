@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Gives a message its code, at the place where it is raised (docs/internals/develop.md, "Messages"). Each macro expands
+ * Gives a message its code, at the place where it is raised (docs/dev/develop.md, "Messages"). Each macro expands
  * to just its format. tools/messages reads the codes from the sources, and translations refer to them.
  */
 

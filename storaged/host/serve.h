@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The main loop of a program that storaged starts and calls like a storaged-worker (docs/internals/protocol.md). */
+/* The main loop of a program that storaged starts and calls like a storaged-worker (docs/dev/protocol.md). */
 #include <json-c/json.h>
 #include <storaged/error.h>
 

@@ -55,7 +55,7 @@ enum worker_question {
         WORKER_RETURNS_LOCK, /* it does not need that lock any more */
 };
 /*
- * Returns 0, and may add to `ret` what lets the worker check the lock itself (FRAME_ASK in docs/internals/protocol.md).
+ * Returns 0, and may add to `ret` what lets the worker check the lock itself (FRAME_ASK in docs/dev/protocol.md).
  * If it returns -errno with `err`, the worker changes nothing. -EINPROGRESS: the lock is not free yet; the worker asks
  * again.
  */
@@ -76,7 +76,7 @@ typedef struct WorkerSpec {
         bool is_lasting;   /* serves a storage permanently: a share of the limits is reserved for tasks and checks */
         bool is_essential; /* starts even if too many others hang in the kernel */
         bool sees_all_attributes; /* it keeps CAP_SYS_ADMIN, too: without it, trusted.* is not even listed */
-        json_object *start;       /* args of "start" (docs/internals/protocol.md); borrowed */
+        json_object *start;       /* args of "start" (docs/dev/protocol.md); borrowed */
         worker_gone_fn gone;
         worker_log_fn log;
         void *userdata;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * storaged-login: hashes passwords and asks PAM and LDAP, so that the daemon neither waits for their libraries nor
- * loads them. It is started and called like a storaged-worker (docs/internals/protocol.md), with the socket as
+ * loads them. It is started and called like a storaged-worker (docs/dev/protocol.md), with the socket as
  * descriptor 3.
  */
 #include "base/message.h"

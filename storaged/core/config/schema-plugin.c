@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes a Type of a plugin's self-description, which host/worker/describe.c writes and docs/internals/protocol.md
+ * Makes a Type of a plugin's self-description, which host/worker/describe.c writes and docs/dev/protocol.md
  * shows. If anything in it is missing or invalid, the plugin can't be used, and the error says what. The type keeps the
  * description, because its strings are there.
  */

@@ -98,7 +98,7 @@ int schema_new(Schema **ret);
 Schema *schema_free(Schema *s);
 DEFINE_CLEANUP(Schema *, schema_free)
 /*
- * Adds the type of a plugin by its self-description, which host/worker/describe.c writes and docs/internals/protocol.md
+ * Adds the type of a plugin by its self-description, which host/worker/describe.c writes and docs/dev/protocol.md
  * shows. If the type is a built-in one, its standard properties that the plugin does not declare stay as unknown: they
  * are kept with a warning. -EINVAL with `err`: the description is unusable.
  */

@@ -3,7 +3,7 @@
 /*
  * Macros for defining kinds of records (state files) in the record-kinds.c of the core and of each module. By default,
  * a record is stored in the cluster directory as JSON, and is never restored from a backup. A new kind needs a page in
- * docs/decisions. The build then adds the kind to docs/internals/records.md.
+ * docs/dev/decisions. The build then adds the kind to docs/dev/records.md.
  */
 #include "core/job/work.h"
 

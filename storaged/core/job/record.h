@@ -107,7 +107,7 @@ typedef struct RecordKind {
         const char *path;  /* relative to the directory of enum record_place; '*' stands for the record's name */
         const char *since; /* the first release that wrote such records */
         const char *about; /* what a record says and when it is written, for the manual */
-        /* for kinds added after 0.4.0: the number of the page in docs/decisions that explains why */
+        /* for kinds added after 0.4.0: the number of the page in docs/dev/decisions that explains why */
         const char *decision;
         unsigned flags;
         enum record_writer writer; /* only with RECORD_IN_CLUSTER */

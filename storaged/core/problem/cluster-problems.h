@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The problems of all nodes, as rows of the type DoctorFinding (docs/api.md). */
+/* The problems of all nodes, as rows of the type DoctorFinding (docs/reference/api.md). */
 #include "core/job/job.h"
 
 /* Replies within a second. A node that is slower is represented by its last answer, and by a problem of its own. */

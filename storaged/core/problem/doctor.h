@@ -5,7 +5,8 @@
  *
  * The doctor shows the list of problems (problem/problem.h), and makes checks of its own that are too expensive for
  * each round of the alarms. To add one of these, write a function and a row in your module's descriptor. It runs in
- * a job (core/job/job.h has the rules) and may wait. Describe its codes in docs/codes.md: a test asks for them.
+ * a job (core/job/job.h has the rules) and may wait. Describe its codes in docs/reference/codes.md: a test asks for
+ * them.
  */
 #include "base/vec.h"
 #include "core/job/job.h"

@@ -6,7 +6,7 @@
  *
  * A check calls problem_add() if it finds a problem, problem_undecided() if it can't tell, and neither if all is well.
  * It must report what it could not examine, because otherwise an existing alarm is cleared. Describe the problem's code
- * in docs/codes.md, and its alarm in docs/api.md.
+ * and its alarm in docs/reference/codes.md.
  */
 #include "base/str.h"
 #include "base/vec.h"
@@ -99,5 +99,5 @@ void problem_format_alarm_id(const Problem *p, const char *node, char ret[static
 extern const char *const problem_object_keys[];
 /* Adds the problem's objects to `row`, under those keys. */
 void problem_add_objects(const Problem *p, json_object *row);
-/* Returns the problem as a new DoctorFinding (docs/api.md), or NULL if memory is short. */
+/* Returns the problem as a new DoctorFinding (docs/reference/api.md), or NULL if memory is short. */
 json_object *problem_to_json(const Problem *p, const char *node);

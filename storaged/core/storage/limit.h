@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The bandwidth limit of a task, by the rules of Proxmox VE (docs/limits.md). It follows changes of storage.cfg,
+ * The bandwidth limit of a task, by the rules of Proxmox VE (docs/howto/move.md). It follows changes of storage.cfg,
  * datacenter.cfg and the request while the task runs. StorageCall.limit makes a worker obey it.
  */
 #include "core/job/job.h"

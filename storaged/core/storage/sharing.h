@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Whether a storage must have `shared`. A plugin that can tell declares the action `sharing`, whose parameters are
- * properties of the storage (docs/internals/plugin-guide.md).
+ * properties of the storage (docs/dev/plugin-guide.md).
  */
 #include "core/config/config.h"
 #include "core/job/job.h"

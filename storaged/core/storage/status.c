@@ -2,7 +2,7 @@
 /*
  * Status of this node's storages. Each storage is asked again, but only for some milliseconds; if it does not answer in
  * time, its last known state is given, with its age. So the answer is as new as possible, and never late
- * (docs/decisions/0002).
+ * (docs/dev/decisions/0002).
  */
 #include "core/storage/status.h"
 

@@ -5,7 +5,7 @@
  *
  * Each kind of record that stands for such work says who settles it (Settlement in core/job/record.h). If the other
  * nodes do, a module lists a Settler for the kind. This file calls the settlers: in the background for all work, and
- * for one volume before that volume is taken over. docs/internals/lost-nodes.md has the rules.
+ * for one volume before that volume is taken over. docs/dev/lost-nodes.md has the rules.
  */
 #include "core/job/background-task.h"
 #include "core/nodes/proof.h"

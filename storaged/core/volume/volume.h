@@ -30,7 +30,7 @@ enum volume_op {
         VOLUME_HEALTH,            /* of the storage, no volname → array of findings */
         VOLUME_REPAIR,            /* likewise; args: code?, dry_run? → array of findings */
         VOLUME_HANDOVER, /* args: step (prepare, commit, abort, recover), target?, life? → {"volume", "state", …} */
-        /* These four have the args of the worker's calls (docs/internals/protocol.md). */
+        /* These four have the args of the worker's calls (docs/dev/protocol.md). */
         VOLUME_PARTIAL_APPEND,
         VOLUME_PARTIAL_FINISH,
         VOLUME_PARTIAL_DISCARD,

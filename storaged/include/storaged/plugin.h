@@ -582,7 +582,7 @@ struct storaged_plugin {
         int (*identify)(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
                         STORAGED_ERR);
 
-        /* --- enforcement below the leases (docs/internals/plugin-guide.md, "Who holds a volume") */
+        /* --- enforcement below the leases (docs/dev/plugin-guide.md, "Who holds a volume") */
         /*
          * How the storage identifies this node as a client of the active volume: a JSON object as text, such as
          * {"client":"10.0.0.1:0/123"}, or "". Called after every successful activate_volume (not read-only). The core

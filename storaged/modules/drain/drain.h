@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Empties a storage for maintenance (docs/drain.md). A request is {"storage", "user", "to": [ids], "parallel"?,
+ * Empties a storage for maintenance (docs/howto/move.md). A request is {"storage", "user", "to": [ids], "parallel"?,
  * "bwlimit"?, "drop_snapshots"?, "partial"?}.
  */
 #include "core/job/background-task.h"

@@ -41,7 +41,7 @@ void device_format_input(json_object *device, const char *action, StrBuf *to);
 /* Whether the text contains one of the device's secrets, and so must not be shown. */
 bool device_has_secret_in(json_object *device, const char *text);
 /*
- * Describes the device without its secrets, as a FenceDevice of docs/api.md. Returns a new reference, or NULL if memory
- * is short.
+ * Describes the device without its secrets, as a FenceDevice of docs/reference/api.md. Returns a new reference, or NULL
+ * if memory is short.
  */
 json_object *device_to_json(const char *node, json_object *device);

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The journal in which the source and the target each record their progress in a migration. A state is stored before
- * its work begins, and that work can be repeated. docs/decisions/0065-guest-migration.md has the table of states.
+ * its work begins, and that work can be repeated. docs/dev/decisions/0065-guest-migration.md has the table of states.
  */
 #include "base/fs.h"
 #include "base/vec.h"

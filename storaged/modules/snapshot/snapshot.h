@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Snapshots of running guests, and of all disks of a guest (docs/snapshots.md). */
+/* Snapshots of running guests, and of all disks of a guest (docs/howto/snapshots.md). */
 #include "core/job/background-task.h"
 #include "core/volume/settle.h"
 #include "core/volume/volume.h"

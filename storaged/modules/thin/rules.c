@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docs/internals/thin-disks.md explains these numbers. */
+/* docs/dev/thin-disks.md explains these numbers. */
 #include "modules/thin/rules.h"
 
 #include <sys/param.h>

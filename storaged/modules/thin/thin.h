@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Thin disks: volumes whose devices start small, and that this node extends while its guests write (docs/thin.md). */
+/* Thin disks: volumes that start small, and that this node extends while its guests write (docs/howto/thin.md). */
 #include "core/job/background-task.h"
 
 extern const BackgroundTask thin_background_task;

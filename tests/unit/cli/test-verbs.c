@@ -325,7 +325,7 @@ static bool is_one_of(const char *list, const char *word)
         return verb_list_has(list, word, strlen(word));
 }
 
-/* Why the row breaks the rule of docs/internals/develop.md; NULL if it does not. */
+/* Why the row breaks the rule of docs/dev/develop.md; NULL if it does not. */
 static const char *judge(const Verb *v)
 {
         /* Words of Proxmox VE's other programs, and two that name a report. */

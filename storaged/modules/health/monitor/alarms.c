@@ -243,7 +243,7 @@ static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, s
         return is_local ? edit_local(j, edit, data, err) : edit_shared(j, edit, data, err);
 }
 
-/* --- turning this node's problems into alarms; docs/monitoring.md lists the alarms */
+/* --- turning this node's problems into alarms; docs/howto/monitoring.md lists the alarms */
 
 typedef struct Findings {
         Report report;               /* its `found` is set later, to `local` or `shared` */

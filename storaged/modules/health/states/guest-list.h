@@ -4,7 +4,8 @@
 #include "core/job/job.h"
 
 /*
- * *ret is a new ClusterGuests (docs/api.md), without the guests' problems. With `is_thorough`, it waits for all nodes,
- * and they also list the layers of their guests' disks. Otherwise a slow node is represented by its last answer.
+ * *ret is a new ClusterGuests (docs/reference/api.md), without the guests' problems. With `is_thorough`, it waits for
+ * all nodes, and they also list the layers of their guests' disks. Otherwise a slow node is represented by its last
+ * answer.
  */
 int job_list_cluster_guests(Job *j, bool is_thorough, json_object **ret, struct storaged_error *err);

@@ -5,8 +5,8 @@
 
 typedef struct GuestFacts {
         /*
-         * The guests as the nodes have listed them (NodeGuest in docs/api.md). Those of a node that can't be asked are
-         * from its records, and have "unasked".
+         * The guests as the nodes have listed them (NodeGuest in docs/reference/api.md). Those of a node that can't be
+         * asked are from its records, and have "unasked".
          */
         json_object *copies;
         /* Those under way, each {"source", "target"} with the "volume" of a ticket or the "uuid" of a journal. */
@@ -21,7 +21,7 @@ size_t guest_states_count_running(json_object *group);
 /* Whether only GuestFacts.homes can tell which of the copies of a guest counts. */
 bool guest_states_need_home(json_object *group);
 /*
- * Returns a new array of ClusterGuest (docs/api.md), made of the copies that count. A guest that runs on two nodes
- * without a migration keeps both rows, because that must not go unnoticed.
+ * Returns a new array of ClusterGuest (docs/reference/api.md), made of the copies that count. A guest that runs on two
+ * nodes without a migration keeps both rows, because that must not go unnoticed.
  */
 json_object *guest_states_judge(const GuestFacts *facts);

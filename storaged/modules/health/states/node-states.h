@@ -11,7 +11,7 @@ typedef struct NodeFacts {
         bool is_detached;   /* that separation has cut it off the shared storages */
 } NodeFacts;
 
-/* Returns the `state` of a NodeState (docs/api.md). */
+/* Returns the `state` of a NodeState (docs/reference/api.md). */
 const char *node_state_judge(const NodeFacts *facts);
 /* *ret is a new array of NodeState, without the nodes' problems. No node can delay it by more than a second. */
 int job_list_node_states(Job *j, json_object **ret, struct storaged_error *err);

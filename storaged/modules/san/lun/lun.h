@@ -20,7 +20,7 @@ enum luns_flags {
 
 /*
  * {"luns": [LUN…], "ports": […], "multipathd": {"running", "error"?}, "age": ms, "stale"?: why it could not be
- * read again}. docs/internals/luns.md describes a LUN's members. `fn` is called once, maybe before this returns.
+ * read again}. docs/dev/luns.md describes a LUN's members. `fn` is called once, maybe before this returns.
  */
 void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata);
 /* From the cached inventory, without waiting: borrowed, or NULL. */

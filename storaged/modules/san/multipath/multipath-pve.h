@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Coordinates storaged with Proxmox VE on nodes where Proxmox VE manages multipath. There, Proxmox VE owns the
- * multipath maps and the list of WWIDs, which it derives from multipath.cfg. docs/internals/luns.md describes the
+ * multipath maps and the list of WWIDs, which it derives from multipath.cfg. docs/dev/luns.md describes the
  * handover.
  */
 #include "core/job/background-task.h"
