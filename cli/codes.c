@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The tables of codes come before this heading, and that of the alarms after it. */
 #define GOOD_CODES_HEADING "## All is well"
+#define ALARMS_HEADING "## Alarms"
 
 extern const char codes_page[];
 __asm__(".pushsection .rodata\n"
@@ -54,14 +56,15 @@ static int split_row(const char *row, StrList *cells)
 int code_explain(const char *code, StrList *ret)
 {
         AUTO(freep) char *quoted = xasprintf("`%s`", code);
+        const char *good = strstr(codes_page, GOOD_CODES_HEADING), *alarms = strstr(good, ALARMS_HEADING);
 
-        for (const char *row = codes_page; (row = strstr(row, "\n| `")); row++) {
+        for (const char *row = codes_page; (row = strstr(row, "\n| `")) && row < good; row++) {
                 const char *names = row + 2;
 
                 if (memmem(names, strcspn(names, "|"), quoted, strlen(quoted)))
                         return split_row(row + 1, ret);
         }
-        if (!strstr(strstr(codes_page, GOOD_CODES_HEADING) ?: "", quoted))
+        if (!memmem(good, (size_t) (alarms - good), quoted, strlen(quoted)))
                 return -ENOENT;
         strlist_append(ret, quoted);
         strlist_append(ret, "A check was made and found nothing.");

@@ -283,6 +283,7 @@ class People(DaemonTest):
         self.assertIn("Both sides of a split", self.d.pvesm("help", "NO_MAJORITY").out)
         self.assertIn("found nothing", self.d.pvesm("help", "QUORATE").out)
         self.cli_refused(self.d.pvesm("help", "NO_SUCH_CODE", check=False), 2)
+        self.assertIn("backup-job add", self.d.pvesm("help", "backup-job").out, "an alarm has that name, too")
 
     def test_lab_run_ends_while_its_input_is_open(self):
         script = """if True:
