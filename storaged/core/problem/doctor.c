@@ -14,7 +14,6 @@
 #include "base/macro.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
-#include "wire/volname.h"
 
 struct DoctorQuestion {
         JobCall *call;
@@ -22,47 +21,26 @@ struct DoctorQuestion {
         doctor_take take;
 };
 
-const char *doctor_action(Doctor *d, const char *fmt, ...)
+static void add_row(void *doctor, const Problem *p)
 {
-        va_list ap;
+        Doctor *d = doctor;
 
-        va_start(ap, fmt);
-        (void) vsnprintf(d->action, sizeof(d->action), fmt, ap);
-        va_end(ap);
-        return d->action;
+        json_array_append(d->rows, JSON_WITH(problem_to_json(p, d->node), J_STRING("check", d->check)));
 }
 
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...)
 {
         char text[STORAGED_ERROR_TEXT];
-        const char *const pairs[][2] = { { "node", d->node }, { "check", d->check }, { "severity", severity },
-                                         { "code", code },    { "object", object },  { "summary", text },
-                                         { "action", action } };
-        AUTO_JSON *row = json_object_new_object();
-        int r = row ? 0 : -ENOMEM;
         va_list ap;
 
         assert(fmt);
         va_start(ap, fmt);
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
-        for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]) && r >= 0; i++)
-                r = json_add_string(row, pairs[i][0], pairs[i][1]);
-        if (r < 0 || json_object_array_add(d->rows, TAKE(row)) < 0)
-                (void) error_set(&d->err, -ENOMEM, "doctor: " MSG(OUT_OF_MEMORY, "out of memory"));
-}
-
-void doctor_set_objects(Doctor *d, const char *guest, const char *volid)
-{
-        json_object *row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
-        char storage[STORAGE_ID_MAX];
-        const char *volname;
-
-        assert(row);
-        JSON_SET(row, J_STRING("guest", guest));
-        if (volid && volid_split(volid, storage, &volname, NULL) >= 0)
-                JSON_SET(row, J_STRING("storage", storage), J_STRING("volume", volid));
+        problem_add(&d->problems,
+                    &(Problem) { code, severity_from_string(severity), .object = object, .remedy = action }, "%s",
+                    text);
 }
 
 void doctor_read_files(Doctor *d, const char *what, int (*run)(Core *c, void *data, struct storaged_error *err),
@@ -118,6 +96,7 @@ void doctor_take_answers(Doctor *d)
 static void doctor_deinit(Doctor *d)
 {
         VEC_DEINIT(&d->questions);
+        problems_deinit(&d->problems);
         json_object_put(d->rows);
 }
 
@@ -126,6 +105,7 @@ int job_doctor(Job *j, void (*run)(Doctor *d), json_object **ret, struct storage
         Core *c = job_get_core(j);
         AUTO(doctor_deinit) Doctor d = { .core = c, .job = j, .node = c->node, .err = STORAGED_ERROR_INIT };
 
+        d.problems = (Problems) { c, j, PROBLEMS_EXAMINED, .on_add = add_row, .userdata = &d };
         d.rows = json_array();
         run(&d);
         doctor_take_answers(&d);

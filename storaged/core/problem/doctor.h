@@ -10,6 +10,7 @@
  */
 #include "base/vec.h"
 #include "core/job/job.h"
+#include "core/problem/problem.h"
 
 #define DOCTOR_ROWS_MAX 64u /* of one kind; more would bury the rest */
 
@@ -22,9 +23,10 @@ struct Doctor {
         const char *node, *check; /* of the next row */
         const char *report;       /* the name under which its problems are remembered; or NULL */
         bool skips_shared;        /* another node examines the records that all nodes share */
-        json_object *rows;
+        Problems problems;        /* checks report here, with problem_add() */
+        json_object *rows;        /* these problems and those of other nodes, as JSON */
         VEC(DoctorQuestion) questions;
-        char action[STORAGED_ERROR_TEXT];
+
         struct storaged_error err; /* with a code: the whole examination has failed */
 };
 
@@ -34,18 +36,11 @@ typedef struct DoctorCheck {
         int order; /* checks run, and are shown, in ascending order */
 } DoctorCheck;
 
-/*
- * Adds a row. severity: "ok", "info", "warning", "error"; code: a word in capitals that never changes its meaning;
- * object: what it is about, or NULL; action: what to do, or NULL.
- */
+/* A short form of problem_add() that can name no objects. Only the files of the first release use it. */
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...) __attribute__((format(printf, 6, 7)));
 
-/* Names the guest and the volume that the last row concerns, and so the volume's storage. Both may be NULL. */
-void doctor_set_objects(Doctor *d, const char *guest, const char *volid);
-
-/* An action that names its objects. It lives until the next one. */
-const char *doctor_action(Doctor *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+#define doctor_action(d, ...) problem_text(&(d)->problems, __VA_ARGS__)
 
 /* Whether a row has that code, and that object unless it is NULL. The list's problems come before a check of their
  * name. */

@@ -11,6 +11,7 @@
 #include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 
 void problems_deinit(Problems *list)
 {
@@ -28,7 +29,7 @@ int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_er
         }
         if (list->core->is_stopping)
                 return error_set(err, -ECANCELED, PUBLIC_MSG(STOPPING, "storaged is stopping"));
-        return list->has_failed ? error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory")) : 0;
+        return 0;
 }
 
 /* Replaces invalid UTF-8 and control characters, which a server or a file name may have put into a sentence. */
@@ -86,10 +87,14 @@ void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
                                        &copy.guest,        &copy.volume,    &copy.job,        &copy.object,
                                        &copy.remedy,       &copy.reason,    &copy.alarm.name, &copy.alarm.object,
                                        &copy.alarm.detail, &copy.alarm.text };
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
         va_list ap;
 
         if (p->is_cached && list->use == PROBLEMS_EXAMINED)
                 return;
+        if (!p->storage && p->volume && volid_split(p->volume, storage, &volname, NULL) >= 0)
+                copy.storage = storage;
         for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
                 *texts[i] = keep(list, *texts[i]);
         copy.object = copy.object ?: get_default_object(&copy);
@@ -98,6 +103,8 @@ void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
         copy.summary = keep_formatted(list, fmt, ap);
         va_end(ap);
         VEC_APPEND(&list->found, copy);
+        if (list->on_add)
+                list->on_add(list->userdata, &copy);
 }
 
 static void set_add(Problems *list, json_object **set, const char *alarm, const char *object)
@@ -122,9 +129,24 @@ void problem_elsewhere(Problems *list, const char *alarm, const char *object)
         set_add(list, &list->elsewhere, alarm, object);
 }
 
+static const char *const severity_names[] = {
+        [SEVERITY_WARNING] = "warning",
+        [SEVERITY_ERROR] = "error",
+        [SEVERITY_INFO] = "info",
+        [SEVERITY_OK] = "ok",
+};
+
 const char *severity_to_string(enum severity severity)
 {
-        return severity == SEVERITY_ERROR ? "error" : "warning";
+        return severity_names[severity];
+}
+
+enum severity severity_from_string(const char *word)
+{
+        for (size_t i = 0; i < ELEMENTSOF(severity_names); i++)
+                if (str_eq(word, severity_names[i]))
+                        return (enum severity) i;
+        return SEVERITY_WARNING;
 }
 
 static const char *get_own_object(const Problem *p)

@@ -15,6 +15,9 @@
 enum severity {
         SEVERITY_WARNING,
         SEVERITY_ERROR,
+        /* Only the checks of the `doctor` command report these two. */
+        SEVERITY_INFO,
+        SEVERITY_OK,
 };
 
 typedef struct ProblemAlarm {
@@ -35,6 +38,7 @@ typedef struct Problem {
         /*
          * The objects that the problem concerns; each may be NULL. They decide who may see the problem and its alarm,
          * and which objects show it. `guest` is a VMID or name, `volume` a volume id, and `job` a backup job's id.
+         * `storage` defaults to that of the volume.
          */
         const char *storage, *lun, *member, *guest, *volume, *job;
         /* The subject that the `doctor` command shows. It defaults to the guest, job, storage, LUN or member. */
@@ -64,7 +68,9 @@ typedef struct Problems {
         VEC(Problem) found;
         json_object *unknown, *elsewhere; /* the alarms passed to problem_undecided() and problem_elsewhere() */
         StrList texts;
-        bool has_failed; /* out of memory */
+        /* Optional: is called for each problem that has been added. */
+        void (*on_add)(void *userdata, const Problem *p);
+        void *userdata;
 } Problems;
 
 typedef struct ProblemCheck {
@@ -78,7 +84,7 @@ typedef struct ProblemCheck {
              p++)
 
 void problems_deinit(Problems *list);
-/* Runs the array of `checks`, which ends with an entry without a name. Returns 0, -ECANCELED or -ENOMEM. */
+/* Runs the array of `checks`, which ends with an entry without a name. Returns 0 or -ECANCELED. */
 int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_error *err);
 
 /* Adds a copy of the problem to the list, with the formatted text as its summary. */
@@ -92,6 +98,8 @@ void problem_elsewhere(Problems *list, const char *alarm, const char *object);
 
 #define ALARM_ID_SIZE 512
 const char *severity_to_string(enum severity severity);
+/* An unknown word is a warning. */
+enum severity severity_from_string(const char *word);
 /* Returns the name of the object, such as a storage or node, for which `node` raises this problem's alarm. */
 const char *problem_get_alarm_object(const Problem *p, const char *node);
 void problem_format_alarm_id(const Problem *p, const char *node, char ret[static ALARM_ID_SIZE]);
@@ -99,5 +107,5 @@ void problem_format_alarm_id(const Problem *p, const char *node, char ret[static
 extern const char *const problem_object_keys[];
 /* Adds the problem's objects to `row`, under those keys. */
 void problem_add_objects(const Problem *p, json_object *row);
-/* Returns the problem as a new DoctorFinding (docs/reference/api.md), or NULL if memory is short. */
+/* Returns the problem as a new DoctorFinding (docs/reference/api.md). */
 json_object *problem_to_json(const Problem *p, const char *node);

@@ -47,10 +47,13 @@ static void check_fence(Job *j, Examination *e, const char *storage)
         if (!reason && ha_is_used(job_get_core(j)))
                 reason = ability_find_obstacle(job_get_core(j), &e->fencing_state, storage);
         if (reason)
-                doctor_row(e->doctor, is_by_choice ? "info" : "warning", "STORAGE_CANNOT_FENCE", storage,
-                           MSG(UNTIL_CHANGES_ONLY_WATCHDOG_POWER,
-                               "until that changes, only a watchdog or a power-off stops a lost node's writes there"),
-                           MSG(STORAGE_CANNOT_FENCE_NODE, "storage '%s' can't fence a node: %s"), storage, reason);
+                problem_add(&e->doctor->problems,
+                            &(Problem) { "STORAGE_CANNOT_FENCE", is_by_choice ? SEVERITY_INFO : SEVERITY_WARNING,
+                                         .storage = storage,
+                                         .remedy = MSG(UNTIL_CHANGES_ONLY_WATCHDOG_POWER,
+                                                       "until that changes, only a watchdog or a power-off stops a "
+                                                       "lost node's writes there") },
+                            MSG(STORAGE_CANNOT_FENCE_NODE, "storage '%s' can't fence a node: %s"), storage, reason);
 }
 
 static void check_undo(Job *j, Examination *e, const char *storage)
@@ -58,9 +61,13 @@ static void check_undo(Job *j, Examination *e, const char *storage)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (job_fencing_probe_undo(j, job_get_core(j)->node, storage, &why) == -EPERM)
-                doctor_row(e->doctor, e->fencing_state.nodes.n > 1 ? "warning" : "info", "CANNOT_UNFENCE", storage,
-                           MSG(GIVE_STORAGE_USER_RIGHT, "give the storage's user that right before a node fails"), "%s",
-                           why.text);
+                problem_add(&e->doctor->problems,
+                            &(Problem) { "CANNOT_UNFENCE",
+                                         e->fencing_state.nodes.n > 1 ? SEVERITY_WARNING : SEVERITY_INFO,
+                                         .storage = storage,
+                                         .remedy = MSG(GIVE_STORAGE_USER_RIGHT,
+                                                       "give the storage's user that right before a node fails") },
+                            "%s", why.text);
 }
 
 static int check_storage(Job *j, size_t i, void *data, struct storaged_error *err)

@@ -35,15 +35,15 @@ static void report_failure(Doctor *d, json_object *failure)
         if (n_lost > 1)
                 (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);
         (void) snprintf(action, sizeof(action), MSG(SEE_HA_PLAN_FAIL, "see `pvesm ha plan --fail %s`"), node);
-        doctor_row(
-                d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
+        /* Name the offline node, because its absence is why the quorum would be lost. */
+        const char *offline = json_get_bool(failure, "quorate", true) ? NULL : find_offline_node(d->core);
+        problem_add(
+                &d->problems,
+                &(Problem) { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = node, .member = offline,
+                             .remedy = action },
                 PUBLIC_MSG(HA_WOULD_NOT_RESTART, "if node '%s' failed, %s%s would not restart: %s", node, name, reason),
                 node, json_get_string(first, "sid"), others,
                 json_get_string(first, "reason") ?: PUBLIC_MSG(HA_NO_TAKER, "no node can take it"));
-        /* Name the offline node, because its absence is why the quorum would be lost. */
-        if (!json_get_bool(failure, "quorate", true))
-                JSON_SET(json_get_row(d->rows, json_count_rows(d->rows) - 1),
-                         J_STRING("member", find_offline_node(d->core)));
 }
 
 static int report_failure_plan(Doctor *d, struct storaged_error *err)
@@ -56,18 +56,22 @@ static int report_failure_plan(Doctor *d, struct storaged_error *err)
                 r = job_read_options(d->job, &options, err);
 
         for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "problems"), i)); i++)
-                doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),
-                           json_get_string(row, "action"), "%s", json_get_string(row, "summary"));
+                problem_add(&d->problems,
+                            &(Problem) { json_get_string(row, "code"), SEVERITY_ERROR,
+                                         .object = json_get_string(row, "object"),
+                                         .remedy = json_get_string(row, "action") },
+                            "%s", json_get_string(row, "summary"));
         /* If HA is disarmed, the problem HA_DISARMED reports that once for all nodes. */
         if (json_get_bool(failure_plan, "armed", false))
                 JSON_EACH (failure, json_get(failure_plan, "failures"))
                         report_failure(d, failure);
         if (json_get_int(failure_plan, "ready", 0))
-                doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(failure_plan, "summary"));
+                problem_add(&d->problems, &(Problem) { "HA_READY", SEVERITY_OK }, "%s",
+                            json_get_string(failure_plan, "summary"));
         if (json_get(options, "crs"))
-                doctor_row(d, "info", "HA_CRS_UNUSED", "datacenter.cfg", NULL,
-                           MSG(CRS_NOT_USED,
-                               "'crs' is not used: guests are placed by their rules, storages, memory and number"));
+                problem_add(&d->problems, &(Problem) { "HA_CRS_UNUSED", SEVERITY_INFO, .object = "datacenter.cfg" },
+                            MSG(CRS_NOT_USED,
+                                "'crs' is not used: guests are placed by their rules, storages, memory and number"));
         return r;
 }
 
@@ -79,11 +83,15 @@ static int report_softdog(Doctor *d, struct storaged_error *err)
                 return 0;
         TRY(job_power_list_nodes(d->job, &switched, err));
         if (!strlist_has(&switched, d->core->node))
-                doctor_row(d, "warning", "HA_WEAK_WATCHDOG", d->core->node,
-                           MSG(REPLACE_SOFTDOG_HARDWARE_WATCHDOG,
-                               "replace softdog with a hardware watchdog, or run pvesm fence-device add"),
-                           MSG(SOFTDOG_CAN_HANG_KERNEL, "softdog can hang with the kernel, and a storage can't fence "
-                                                        "this node: a disk could get two writers"));
+                problem_add(
+                        &d->problems,
+                        &(Problem) {
+                                "HA_WEAK_WATCHDOG", SEVERITY_WARNING, .object = d->core->node,
+                                .remedy = MSG(
+                                        REPLACE_SOFTDOG_HARDWARE_WATCHDOG,
+                                        "replace softdog with a hardware watchdog, or run pvesm fence-device add") },
+                        MSG(SOFTDOG_CAN_HANG_KERNEL, "softdog can hang with the kernel, and a storage can't fence "
+                                                     "this node: a disk could get two writers"));
         return 0;
 }
 
@@ -92,5 +100,5 @@ void check_ha(Doctor *d)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         if (ha_is_used(d->core) && (report_failure_plan(d, &err) < 0 || report_softdog(d, &err) < 0))
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", err.text);
 }

@@ -213,10 +213,7 @@ static void check_cluster(Problems *list, const HaView *v)
                                    .remedy = PUBLIC_MSG(DO_ARM_HA, "run `ha-manager crm-command arm-ha`") };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
 
-        if (ha_view_explain(v, &d) < 0) {
-                list->has_failed = true;
-                return;
-        }
+        alloc_check(ha_view_explain(v, &d) >= 0);
         if (v->store.mode != HA_ARMED)
                 problem_add(
                         list, &disarmed,

@@ -18,23 +18,25 @@ static bool report_disk(Doctor *d, const char *guest, json_object *disk)
 
         if (!json_get(disk, "volume") || !path_is_local(path) || stays_listed)
                 return false;
-        action = doctor_action(
-                d,
+        action = problem_text(
+                &d->problems,
                 MSG(USE_GUEST_START_GIVE_DISK_TYPE,
                     "use `pvesm guest start %s`, or give the disk type='%s' and <source %s='%s'/> with `virsh edit`"),
                 command_name_argument(guest, "GUEST"), is_logical ? "block" : "file", is_logical ? "dev" : "file",
                 path);
         if (is_logical)
-                doctor_row(d, "warning", "GUEST_POOL_VOLUME", guest, action,
-                           MSG(VIRSH_CANNOT_RELIABLY_START, "virsh can't reliably start or migrate guest %s: libvirt's "
-                                                            "pool '%s' forgets its disk %s while that is inactive"),
-                           guest, pool, slot);
+                problem_add(&d->problems,
+                            &(Problem) { "GUEST_POOL_VOLUME", SEVERITY_WARNING, .guest = guest, .remedy = action },
+                            MSG(VIRSH_CANNOT_RELIABLY_START,
+                                "virsh can't reliably start or migrate guest %s: libvirt's "
+                                "pool '%s' forgets its disk %s while that is inactive"),
+                            guest, pool, slot);
         else
-                doctor_row(d, "warning", "GUEST_POOL_VOLUME", guest, action,
-                           MSG(VIRSH_CANNOT_START_GUEST,
-                               "virsh can't start guest %s: libvirt's pool '%s' does not list its disk %s"),
-                           guest, pool, slot);
-        doctor_set_objects(d, guest, NULL);
+                problem_add(&d->problems,
+                            &(Problem) { "GUEST_POOL_VOLUME", SEVERITY_WARNING, .guest = guest, .remedy = action },
+                            MSG(VIRSH_CANNOT_START_GUEST,
+                                "virsh can't start guest %s: libvirt's pool '%s' does not list its disk %s"),
+                            guest, pool, slot);
         return true;
 }
 
@@ -54,5 +56,5 @@ void check_pool_disks(Doctor *d)
                         n_rows += report_disk(d, names.items[i], disk);
         }
         if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", err.text);
 }

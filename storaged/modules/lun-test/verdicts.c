@@ -212,23 +212,33 @@ static void report_verdict(Doctor *d, const char *name, const TestResult *result
 
         (void) checks_explain(&result->checks, result->verdict, &reasons);
         if (result->verdict == VERDICT_SOUND)
-                doctor_row(d, "ok", "ARRAY_TESTED", result->wwid, NULL,
-                           MSG(ARRAY_PASSED_TEST, "array '%s' has passed its test"), name);
+                problem_add(&d->problems, &(Problem) { "ARRAY_TESTED", SEVERITY_OK, .lun = result->wwid },
+                            MSG(ARRAY_PASSED_TEST, "array '%s' has passed its test"), name);
         else if (result->verdict == VERDICT_WEAK)
-                doctor_row(d, result->is_acknowledged ? "info" : "warning", "ARRAY_FENCE_WEAK", result->wwid,
-                           MSG(DO_ADD_FENCE_DEVICES, "give each node a fence device: `pvesm fence-device add`"),
-                           MSG(ARRAY_FENCES_WEAKLY, "array '%s' stops a fenced node's writes, but: %s"), name,
-                           reasons.data);
+                problem_add(&d->problems,
+                            &(Problem) { "ARRAY_FENCE_WEAK", result->is_acknowledged ? SEVERITY_INFO : SEVERITY_WARNING,
+                                         .lun = result->wwid,
+                                         .remedy = MSG(DO_ADD_FENCE_DEVICES,
+                                                       "give each node a fence device: `pvesm fence-device add`") },
+                            MSG(ARRAY_FENCES_WEAKLY, "array '%s' stops a fenced node's writes, but: %s"), name,
+                            reasons.data);
         else if (result->verdict == VERDICT_CANNOT_FENCE)
-                doctor_row(d, "error", "ARRAY_CANNOT_FENCE", result->wwid,
-                           MSG(DO_REPAIR_ARRAY_FENCE,
-                               "repair the array and test it again; until then, HA relies on the watchdog"),
-                           MSG(ARRAY_CANNOT_FENCE_NODE, "array '%s' can't fence a node: %s"), name, reasons.data);
+                problem_add(
+                        &d->problems,
+                        &(Problem) {
+                                "ARRAY_CANNOT_FENCE", SEVERITY_ERROR, .lun = result->wwid,
+                                .remedy = MSG(
+                                        DO_REPAIR_ARRAY_FENCE,
+                                        "repair the array and test it again; until then, HA relies on the watchdog") },
+                        MSG(ARRAY_CANNOT_FENCE_NODE, "array '%s' can't fence a node: %s"), name, reasons.data);
         else
-                doctor_row(d, "error", "ARRAY_UNSAFE", result->wwid,
-                           MSG(DO_REPAIR_UNSAFE_ARRAY,
-                               "move the guests to another array, or repair this one and test it again"),
-                           MSG(ARRAY_CAN_DAMAGE_DATA, "array '%s' can damage data: %s"), name, reasons.data);
+                problem_add(&d->problems,
+                            &(Problem) {
+                                    "ARRAY_UNSAFE", SEVERITY_ERROR, .lun = result->wwid,
+                                    .remedy = MSG(
+                                            DO_REPAIR_UNSAFE_ARRAY,
+                                            "move the guests to another array, or repair this one and test it again") },
+                            MSG(ARRAY_CAN_DAMAGE_DATA, "array '%s' can damage data: %s"), name, reasons.data);
 }
 
 static void report_array(Doctor *d, const char *name, json_object *lun, const TestResult *result)
@@ -237,12 +247,16 @@ static void report_array(Doctor *d, const char *name, json_object *lun, const Te
         const bool has_passed = result && result->verdict < VERDICT_CANNOT_FENCE;
 
         if (!result)
-                doctor_row(d, "info", "ARRAY_UNTESTED", json_get_string(lun, "wwid"), action,
-                           MSG(ARRAY_NOT_TESTED, "nobody has tested whether array '%s' can fence a node"), name);
+                problem_add(&d->problems,
+                            &(Problem) { "ARRAY_UNTESTED", SEVERITY_INFO, .lun = json_get_string(lun, "wwid"),
+                                         .remedy = action },
+                            MSG(ARRAY_NOT_TESTED, "nobody has tested whether array '%s' can fence a node"), name);
         else if (has_passed && job_verdicts_is_outdated(d->job, result, d->core->node, lun))
-                doctor_row(d, "info", "ARRAY_UNTESTED", json_get_string(lun, "wwid"), action,
-                           MSG(ARRAY_TEST_OUTDATED, "array '%s' was tested with the firmware %s, and has another now"),
-                           name, result->array.firmware ?: "-");
+                problem_add(&d->problems,
+                            &(Problem) { "ARRAY_UNTESTED", SEVERITY_INFO, .lun = json_get_string(lun, "wwid"),
+                                         .remedy = action },
+                            MSG(ARRAY_TEST_OUTDATED, "array '%s' was tested with the firmware %s, and has another now"),
+                            name, result->array.firmware ?: "-");
         else
                 report_verdict(d, name, result);
 }

@@ -19,18 +19,22 @@ void check_quorum_rules(Doctor *d)
         const char *option = membership_get_split_option(d->core->members);
 
         if (membership_needs_all(d->core->members) && fencing_is_automatic(d->core))
-                doctor_row(d, "warning", "FENCING_TWO_VOTES", "cluster.cfg",
-                           MSG(ADD_THIRD_NODE_QUORUM_DEVICE_RUN,
-                               "add a third node or a quorum device, or run `pvesm fencing set --mode manual`"),
-                           MSG(TWO_VOTES_LOST_NODE_CANNOT_FENCED,
-                               "with two votes, a lost node can't be fenced automatically"));
+                problem_add(&d->problems,
+                            &(Problem) { "FENCING_TWO_VOTES", SEVERITY_WARNING, .object = "cluster.cfg",
+                                         .remedy = MSG(ADD_THIRD_NODE_QUORUM_DEVICE_RUN,
+                                                       "add a third node or a quorum device, or run `pvesm fencing set "
+                                                       "--mode manual`") },
+                            MSG(TWO_VOTES_LOST_NODE_CANNOT_FENCED,
+                                "with two votes, a lost node can't be fenced automatically"));
         if (option)
-                doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
-                           MSG(ADD_QUORUM_DEVICE_NODE, "add a quorum device or a node, and remove that option"),
-                           MSG(BOTH_SIDES_SPLIT_CAN_QUORUM,
-                               "with %s both sides of a split can have quorum: a lost node "
-                               "must be fenced by hand before its volumes can be taken over"),
-                           option);
+                problem_add(&d->problems,
+                            &(Problem) { "QUORUM_ON_BOTH_SIDES", SEVERITY_INFO, .object = option,
+                                         .remedy = MSG(ADD_QUORUM_DEVICE_NODE,
+                                                       "add a quorum device or a node, and remove that option") },
+                            MSG(BOTH_SIDES_SPLIT_CAN_QUORUM,
+                                "with %s both sides of a split can have quorum: a lost node "
+                                "must be fenced by hand before its volumes can be taken over"),
+                            option);
 }
 
 static int report_links(Doctor *d, struct storaged_error *err)
@@ -42,11 +46,13 @@ static int report_links(Doctor *d, struct storaged_error *err)
                 const Member *m = membership_find(d->core->members, json_get_string(end, "node") ?: "");
 
                 if (m && m->is_online && !json_get_bool(end, "connected", true))
-                        doctor_row(
-                                d, "warning", "LINK_DOWN", m->name,
-                                PUBLIC_MSG(DO_CHECK_LINK, "check the cables, switches and firewalls of that network"),
-                                PUBLIC_MSG(LINK_DOWN, "node '%s' can't be reached on cluster link %u", node, count),
-                                m->name, (unsigned) json_get_uint(end, "link", 0));
+                        problem_add(&d->problems,
+                                    &(Problem) { "LINK_DOWN", SEVERITY_WARNING, .object = m->name,
+                                                 .remedy = PUBLIC_MSG(
+                                                         DO_CHECK_LINK,
+                                                         "check the cables, switches and firewalls of that network") },
+                                    PUBLIC_MSG(LINK_DOWN, "node '%s' can't be reached on cluster link %u", node, count),
+                                    m->name, (unsigned) json_get_uint(end, "link", 0));
         }
         return r;
 }
@@ -57,12 +63,12 @@ static int report_device(Doctor *d, struct storaged_error *err)
         int r = TRY(command_qdevice_status.run(d->job, NULL, &status, err));
 
         if (!str_eq(json_get_string(status, "State"), "Connected"))
-                doctor_row(
-                        d, "warning", "QDEVICE_DOWN", NULL,
-                        PUBLIC_MSG(
-                                DO_CHECK_QDEVICE,
-                                "check corosync-qdevice on this node, corosync-qnetd on its server, and TCP port 5403"),
-                        PUBLIC_MSG(QDEVICE_DOWN, "the quorum device is not connected"));
+                problem_add(&d->problems,
+                            &(Problem) { "QDEVICE_DOWN", SEVERITY_WARNING,
+                                         .remedy = PUBLIC_MSG(DO_CHECK_QDEVICE,
+                                                              "check corosync-qdevice on this node, corosync-qnetd on "
+                                                              "its server, and TCP port 5403") },
+                            PUBLIC_MSG(QDEVICE_DOWN, "the quorum device is not connected"));
         return r;
 }
 
@@ -81,7 +87,7 @@ void check_links(Doctor *d)
         const bool has_failed =
                 (n_links > 1 && report_links(d, &why) < 0) || (coroconf_get_device(conf) && report_device(d, &why) < 0);
         if (has_failed)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", why.text);
 }
 
 void check_node_name(Doctor *d)
@@ -89,11 +95,12 @@ void check_node_name(Doctor *d)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (node_check_name(d->core, &why) < 0)
-                doctor_row(
-                        d, "error", "NODE_NAME_DIFFERS", d->core->node,
-                        PUBLIC_MSG(DO_CORRECT_NODE_NAME,
-                                   "correct the name; until then, this node can't activate or change shared volumes"),
-                        "%s", why.text);
+                problem_add(&d->problems,
+                            &(Problem) { "NODE_NAME_DIFFERS", SEVERITY_ERROR, .object = d->core->node,
+                                         .remedy = PUBLIC_MSG(DO_CORRECT_NODE_NAME,
+                                                              "correct the name; until then, this node can't activate "
+                                                              "or change shared volumes") },
+                            "%s", why.text);
 }
 
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)
@@ -125,11 +132,13 @@ void check_reservations(Doctor *d)
                                        "unmap them from that node on the array, then run pvesm separate release %s"),
                                    node);
                 for (size_t i = 0; i < storages.n; i++)
-                        doctor_row(d, "warning", "LUNS_RESERVED", storages.items[i], action,
-                                   PUBLIC_MSG(LUNS_STILL_RESERVED,
-                                              "the LUNs of storage '%s' are still reserved against the separated node "
-                                              "'%s': writes can fail when a path returns",
-                                              storage, node),
-                                   storages.items[i], node);
+                        problem_add(&d->problems,
+                                    &(Problem) { "LUNS_RESERVED", SEVERITY_WARNING, .storage = storages.items[i],
+                                                 .remedy = action },
+                                    PUBLIC_MSG(LUNS_STILL_RESERVED,
+                                               "the LUNs of storage '%s' are still reserved against the separated node "
+                                               "'%s': writes can fail when a path returns",
+                                               storage, node),
+                                    storages.items[i], node);
         }
 }

@@ -123,11 +123,13 @@ static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeR
 
                         if (!why || !may_run_there)
                                 continue;
-                        doctor_row(
-                                d, "warning", "HA_DISK_UNAVAILABLE", g->id,
-                                PUBLIC_MSG(
-                                        DO_SHARE_HA_DISK,
-                                        "move it to a storage that these nodes share, or change the guest's HA rule"),
+                        problem_add(
+                                &d->problems,
+                                &(Problem) { "HA_DISK_UNAVAILABLE", SEVERITY_WARNING, .guest = g->id,
+                                             .volume = n->volid,
+                                             .remedy = PUBLIC_MSG(DO_SHARE_HA_DISK,
+                                                                  "move it to a storage that these nodes share, or "
+                                                                  "change the guest's HA rule") },
                                 MSG(HA_GUEST_CANNOT_START_NODE, "HA guest %s can't start on node '%s': '%s' (%s) %s"),
                                 g->id, node, n->volid ?: n->path, n->slot, why);
                         return true;
@@ -141,11 +143,13 @@ static void check_split_option(Doctor *d, const PveHa *h)
         const char *option = membership_get_split_option(d->core->members);
 
         if (option && h->config.files[HA_FILE_RESOURCES].n > 0)
-                doctor_row(d, "warning", "HA_GUESTS_WAIT_FOR_FENCE", option,
-                           "remove that option from corosync.conf; until then, run `pvesm fence` for a lost node",
-                           "with %s both sides of a split can have quorum, so HA's guests on managed storages don't "
-                           "return by themselves after a node is lost",
-                           option);
+                problem_add(&d->problems,
+                            &(Problem) { "HA_GUESTS_WAIT_FOR_FENCE", SEVERITY_WARNING, .object = option,
+                                         .remedy = "remove that option from corosync.conf; until then, run `pvesm "
+                                                   "fence` for a lost node" },
+                            "with %s both sides of a split can have quorum, so HA's guests on managed storages don't "
+                            "return by themselves after a node is lost",
+                            option);
 }
 
 void check_pve_ha(Doctor *d)
@@ -157,7 +161,7 @@ void check_pve_ha(Doctor *d)
         if (!pve_is_host(d->core))
                 return;
         if (load(d->job, &h, &err) < 0) {
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", err.text);
                 return;
         }
         check_split_option(d, &h);

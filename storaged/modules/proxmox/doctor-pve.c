@@ -25,11 +25,11 @@ static int list_managed(Core *c, void *ids, struct storaged_error *err)
         return managed_list(&c->paths, ids, err);
 }
 
-static const char *get_severity_of_failure(const Core *c, const char *dependent)
+static enum severity get_severity_of_failure(const Core *c, const char *dependent)
 {
         if (dependent)
-                return "error";
-        return pve_has_package(c) ? "warning" : "info";
+                return SEVERITY_ERROR;
+        return pve_has_package(c) ? SEVERITY_WARNING : SEVERITY_INFO;
 }
 
 static void check_plugin(Doctor *d)
@@ -39,13 +39,14 @@ static void check_plugin(Doctor *d)
         AUTO_JSON *state = NULL;
 
         if (job_pve_find_dependent(d->job, &dependent, &why) < 0) {
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", why.text);
                 return;
         }
         if (job_pve_probe(d->job, &state, &why) < 0 || pve_judge(state, d->node, NULL, &why) < 0) {
-                doctor_row(
-                        d, get_severity_of_failure(d->core, dependent), "PVE_PLUGIN_MISSING", dependent,
-                        PVE_REPAIR_ADVICE,
+                problem_add(
+                        &d->problems,
+                        &(Problem) { "PVE_PLUGIN_MISSING", get_severity_of_failure(d->core, dependent),
+                                     .object = dependent, .remedy = PVE_REPAIR_ADVICE },
                         PUBLIC_MSG(
                                 PVE_IGNORES_LEASES,
                                 "Proxmox VE ignores leases here, and deletes from storage.cfg what it doesn't know; %s",
@@ -53,12 +54,13 @@ static void check_plugin(Doctor *d)
                         why.text);
                 return;
         }
-        doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL,
-                   MSG(PVE_LOADS_STORAGED_PLUGIN, "Proxmox VE loads storaged's plugin %s"),
-                   json_get_string(state, "plugin"));
+        problem_add(&d->problems, &(Problem) { "PVE_PLUGIN", SEVERITY_OK },
+                    MSG(PVE_LOADS_STORAGED_PLUGIN, "Proxmox VE loads storaged's plugin %s"),
+                    json_get_string(state, "plugin"));
         JSON_EACH (limit, json_get(state, "limits"))
-                doctor_row(d, "warning", "PVE_PLUGIN_LIMITED", NULL, PVE_UPGRADE_ADVICE,
-                           "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
+                problem_add(&d->problems,
+                            &(Problem) { "PVE_PLUGIN_LIMITED", SEVERITY_WARNING, .remedy = PVE_UPGRADE_ADVICE },
+                            "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
 }
 
 /* Checks that Proxmox VE can use the storage safely. Returns true if the storage uses a lock manager. */
@@ -71,8 +73,8 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         bool is_shared = s->is_shared;
 
         if (is_managed)
-                doctor_row(d, "ok", "MANAGED", s->id, NULL,
-                           MSG(PVE_ASKS_STORAGED_VOLUMES, "Proxmox VE asks storaged for its volumes"));
+                problem_add(&d->problems, &(Problem) { "MANAGED", SEVERITY_OK, .storage = s->id },
+                            MSG(PVE_ASKS_STORAGED_VOLUMES, "Proxmox VE asks storaged for its volumes"));
         /*
          * Skip an inactive storage silently, because the doctor's general check of the storage reports why it is
          * inactive.
@@ -84,24 +86,27 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         if (job_act_on_nodes_of(d->job, s, d->node, "sharing", &answers, &why) < 0 || answers.n == 0)
                 return false;
         if (!answers.items[0].data)
-                doctor_row(d, "warning", "CHECK_FAILED", id, NULL, "%s", answers.items[0].err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING, .storage = id }, "%s",
+                            answers.items[0].err.text);
         locking = json_get_string(answers.items[0].data, "locking");
         problem = json_get_string(answers.items[0].data, "host-problem");
         is_shared |= json_get_bool(answers.items[0].data, "shared", false);
         is_shared |= json_get_bool(answers.items[0].data, "san", false);
         if (locking && !is_managed)
-                doctor_row(d, "error", "NOT_MANAGED", id, action,
-                           PUBLIC_MSG(PVE_NOT_MANAGED,
-                                      "it has %s locks and is not managed, so guests of Proxmox VE can't migrate",
-                                      locking),
-                           locking);
+                problem_add(&d->problems, &(Problem) { "NOT_MANAGED", SEVERITY_ERROR, .storage = id, .remedy = action },
+                            PUBLIC_MSG(PVE_NOT_MANAGED,
+                                       "it has %s locks and is not managed, so guests of Proxmox VE can't migrate",
+                                       locking),
+                            locking);
         else if (!is_managed && is_shared)
-                doctor_row(d, "warning", "NOT_MANAGED", id, action,
-                           PUBLIC_MSG(PVE_NO_LEASES,
-                                      "it is not managed, so nothing keeps two nodes from using the same volume"));
+                problem_add(&d->problems,
+                            &(Problem) { "NOT_MANAGED", SEVERITY_WARNING, .storage = id, .remedy = action },
+                            PUBLIC_MSG(PVE_NO_LEASES,
+                                       "it is not managed, so nothing keeps two nodes from using the same volume"));
         if (problem)
-                doctor_row(d, "error", "HOST_NOT_SET_UP", id, action,
-                           PUBLIC_MSG(PVE_CANNOT_USE, "Proxmox VE's own code can't use it: %s", reason), problem);
+                problem_add(&d->problems,
+                            &(Problem) { "HOST_NOT_SET_UP", SEVERITY_ERROR, .storage = id, .remedy = action },
+                            PUBLIC_MSG(PVE_CANNOT_USE, "Proxmox VE's own code can't use it: %s", reason), problem);
         return locking != NULL;
 }
 
@@ -166,16 +171,20 @@ static void check_units(Doctor *d, bool has_locks)
                 int r = rule->is_for_locks && !has_locks ? 1 : check_rule(d, systemctl, rule, &why);
 
                 if (r < 0) {
-                        doctor_row(d, "warning", "CHECK_FAILED", rule->unit, NULL, "%s", why.text);
+                        problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING, .object = rule->unit },
+                                    "%s", why.text);
                         return;
                 }
                 if (r == 0)
-                        doctor_row(d, "warning", "BOOT_ORDER_WRONG", rule->unit, rule->action, "%s", rule->problem);
+                        problem_add(&d->problems,
+                                    &(Problem) { "BOOT_ORDER_WRONG", SEVERITY_WARNING, .object = rule->unit,
+                                                 .remedy = rule->action },
+                                    "%s", rule->problem);
                 is_right &= r > 0;
         }
         if (is_right)
-                doctor_row(d, "ok", "BOOT_ORDER", NULL, NULL,
-                           MSG(STORAGES_START_BEFORE_GUESTS, "storages start before guests, and stop after them"));
+                problem_add(&d->problems, &(Problem) { "BOOT_ORDER", SEVERITY_OK },
+                            MSG(STORAGES_START_BEFORE_GUESTS, "storages start before guests, and stop after them"));
 }
 
 void check_pve(Doctor *d)
@@ -188,7 +197,7 @@ void check_pve(Doctor *d)
         if (!pve_is_host(c))
                 return;
         if (job_in_io_thread(d->job, list_managed, &managed, &why) < 0) {
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", why.text);
                 return;
         }
         check_plugin(d);

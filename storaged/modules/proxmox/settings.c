@@ -12,6 +12,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/shell.h"
 #include "base/try.h"
 #include "core/config/config-file.h"
@@ -168,12 +169,10 @@ static void add_problem(Problems *list, const char *id, const char *command)
         AUTO(freep) char *path = NULL, *quoted = NULL;
         Problem p = { "SETTINGS_LOST", SEVERITY_ERROR, .storage = id, .alarm = { "settings-lost", .is_shared = true } };
 
-        if (record_path(&list->core->paths, &pve_settings_record_kind, id, &path) >= 0)
-                quoted = shell_quote(path);
-        if (!quoted) {
-                list->has_failed = true;
+        if (record_path(&list->core->paths, &pve_settings_record_kind, id, &path) < 0)
                 return;
-        }
+        quoted = shell_quote(path);
+        alloc_check(quoted);
         p.remedy = problem_text(list, "run `%s`; if they were deleted on purpose, run `rm %s`", command, quoted);
         problem_add(list, &p,
                     "settings of storage '%s' have vanished from storage.cfg, as they do when Proxmox VE rewrites that "

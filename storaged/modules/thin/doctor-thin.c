@@ -39,9 +39,12 @@ static void check_fencing(Doctor *d, const char *id)
         const bool fences_by_itself = fencing_state.options.follows_pve_ha ||
                                       (fencing_state.options.is_automatic && !membership_needs_all(d->core->members));
         if (fencing_state.is_cluster && fencing_state.nodes.n > 1 && !fences_by_itself)
-                doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &fencing_state),
-                           MSG(IF_NODE_LOST_WHILE_CHANGES_VG, "if a node is lost while it changes the volume group, no "
-                                                              "thin disk can grow until you fence that node"));
+                problem_add(&d->problems,
+                            &(Problem) { "THIN_FENCING_MANUAL", SEVERITY_INFO, .storage = id,
+                                         .remedy = advise_on_fencing(d->core, &fencing_state) },
+                            MSG(IF_NODE_LOST_WHILE_CHANGES_VG,
+                                "if a node is lost while it changes the volume group, no "
+                                "thin disk can grow until you fence that node"));
 }
 
 static void check_storage(Doctor *d, const char *id)
@@ -52,15 +55,22 @@ static void check_storage(Doctor *d, const char *id)
         char action[STORAGE_ID_MAX + 32];
 
         if (risk)
-                doctor_row(d, "warning", "THIN_TOO_FEW_VOTES", id, THIN_VOTE_REMEDY, "%s", risk);
+                problem_add(&d->problems,
+                            &(Problem) { "THIN_TOO_FEW_VOTES", SEVERITY_WARNING, .storage = id,
+                                         .remedy = THIN_VOTE_REMEDY },
+                            "%s", risk);
         /* Other checks report a node that does not answer. */
         if (s && job_thin_check_nodes(d->job, s, &why) == -EOPNOTSUPP)
-                doctor_row(d, "error", "THIN_NODE_TOO_OLD", id, MSG(UPGRADE_NODE, "upgrade that node"), "%s", why.text);
+                problem_add(&d->problems,
+                            &(Problem) { "THIN_NODE_TOO_OLD", SEVERITY_ERROR, .storage = id,
+                                         .remedy = MSG(UPGRADE_NODE, "upgrade that node") },
+                            "%s", why.text);
         (void) snprintf(action, sizeof(action), PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage), id);
         if (pve_is_host(d->core) && job_managed_get(d->job, id, &why) == 0)
-                doctor_row(d, "error", "THIN_NOT_MANAGED", id, action,
-                           MSG(NOT_MANAGED_PVE_CANNOT_START,
-                               "it is not managed, so Proxmox VE can't start guests on its thin disks"));
+                problem_add(&d->problems,
+                            &(Problem) { "THIN_NOT_MANAGED", SEVERITY_ERROR, .storage = id, .remedy = action },
+                            MSG(NOT_MANAGED_PVE_CANNOT_START,
+                                "it is not managed, so Proxmox VE can't start guests on its thin disks"));
         check_fencing(d, id);
 }
 

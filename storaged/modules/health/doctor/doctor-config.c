@@ -31,18 +31,22 @@ static void add_file(void *userdata, const char *file, const IgnoredLines *list)
                         (void) snprintf(place, sizeof(place), "line %u", list->items[i].line);
                 else
                         (void) snprintf(place, sizeof(place), "%s:%u", file, list->items[i].line);
-                doctor_row(d, "warning", "CONFIG", place, action, "%s: %s", is_storage_cfg ? file : place,
-                           list->items[i].text);
+                problem_add(&d->problems, &(Problem) { "CONFIG", SEVERITY_WARNING, .object = place, .remedy = action },
+                            "%s: %s", is_storage_cfg ? file : place, list->items[i].text);
         }
         if (list->n > DOCTOR_ROWS_MAX && !is_storage_cfg)
-                doctor_row(d, "warning", "CONFIG", file, PUBLIC_MSG(DO_READ_LOG, "see storaged's log"),
-                           PUBLIC_MSG(MORE_PROBLEMS, "%s has %zu more problems", name, count), file,
-                           list->n - DOCTOR_ROWS_MAX);
+                problem_add(&d->problems,
+                            &(Problem) { "CONFIG", SEVERITY_WARNING, .object = file,
+                                         .remedy = PUBLIC_MSG(DO_READ_LOG, "see storaged's log") },
+                            PUBLIC_MSG(MORE_PROBLEMS, "%s has %zu more problems", name, count), file,
+                            list->n - DOCTOR_ROWS_MAX);
 }
 
 static void add_oversize(void *doctor, const char *file, const char *message)
 {
-        doctor_row(doctor, "error", "CONFIG", file, NULL, "%s", message);
+        Doctor *d = doctor;
+
+        problem_add(&d->problems, &(Problem) { "CONFIG", SEVERITY_ERROR, .object = file }, "%s", message);
 }
 
 static int list_managed(Core *c, void *ids, struct storaged_error *err)
@@ -66,12 +70,13 @@ static void check_keys_of_managed(Doctor *d)
 
                 for (size_t k = 0; s && s->type && k < s->n_pairs; k++)
                         if (s->pairs[k].is_unknown && !type_find_property(s->type, s->pairs[k].key))
-                                doctor_row(d, "warning", "UNKNOWN_PROPERTY", s->id,
-                                           MSG(UPGRADE_STORAGED_REMOVE_PROPERTY,
-                                               "upgrade storaged, or remove the property"),
-                                           MSG(STORAGED_MANAGES_STORAGE,
-                                               "storaged manages this storage, but does not know its property '%s'"),
-                                           s->pairs[k].key);
+                                problem_add(&d->problems,
+                                            &(Problem) { "UNKNOWN_PROPERTY", SEVERITY_WARNING, .storage = s->id,
+                                                         .remedy = MSG(UPGRADE_STORAGED_REMOVE_PROPERTY,
+                                                                       "upgrade storaged, or remove the property") },
+                                            MSG(STORAGED_MANAGES_STORAGE,
+                                                "storaged manages this storage, but does not know its property '%s'"),
+                                            s->pairs[k].key);
         }
 }
 
@@ -87,17 +92,24 @@ static void check_realms(Doctor *d)
                 if (!domain_is_directory(realm))
                         continue;
                 if (str_eq(domain_get_mode(realm), "ldap"))
-                        doctor_row(d, "warning", "REALM_UNSAFE", name,
-                                   doctor_action(d,
-                                                 "pvesm realm set %s --mode ldap+starttls --verify --check-connection",
-                                                 name),
-                                   MSG(REALM_SENDS_CLEAR_TEXT, "realm '%s' sends passwords in clear text"), name);
+                        problem_add(
+                                &d->problems,
+                                &(Problem) {
+                                        "REALM_UNSAFE", SEVERITY_WARNING, .object = name,
+                                        .remedy = problem_text(
+                                                &d->problems,
+                                                "pvesm realm set %s --mode ldap+starttls --verify --check-connection",
+                                                name) },
+                                MSG(REALM_SENDS_CLEAR_TEXT, "realm '%s' sends passwords in clear text"), name);
                 else if (!domain_get_flag(realm, "verify", false))
-                        doctor_row(d, "warning", "REALM_UNSAFE", name,
-                                   doctor_action(d, "pvesm realm set %s --verify --check-connection", name),
-                                   MSG(REALM_TRUSTS_ANY_SERVER,
-                                       "realm '%s' sends passwords to a server whose certificate it does not check"),
-                                   name);
+                        problem_add(&d->problems,
+                                    &(Problem) { "REALM_UNSAFE", SEVERITY_WARNING, .object = name,
+                                                 .remedy = problem_text(
+                                                         &d->problems, "pvesm realm set %s --verify --check-connection",
+                                                         name) },
+                                    MSG(REALM_TRUSTS_ANY_SERVER,
+                                        "realm '%s' sends passwords to a server whose certificate it does not check"),
+                                    name);
         }
 }
 
@@ -121,9 +133,11 @@ void check_config(Doctor *d)
         oversize_each(add_oversize, d);
         ignored_each(add_file, d);
         if (d->core->is_config_old || d->core->is_config_unknown)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, PUBLIC_MSG(DO_READ_LOG, "see storaged's log"),
-                           MSG(STORAGE_CFG_CANNOT_READ, "storage.cfg can't be read"));
+                problem_add(&d->problems,
+                            &(Problem) { "CHECK_FAILED", SEVERITY_WARNING,
+                                         .remedy = PUBLIC_MSG(DO_READ_LOG, "see storaged's log") },
+                            MSG(STORAGE_CFG_CANNOT_READ, "storage.cfg can't be read"));
         else if (d->core->config->n_warnings == 0)
-                doctor_row(d, "ok", "CONFIG", NULL, NULL, MSG(STORAGE_CFG_VALID, "storage.cfg is valid; storages: %zu"),
-                           d->core->config->n_storages);
+                problem_add(&d->problems, &(Problem) { "CONFIG", SEVERITY_OK },
+                            MSG(STORAGE_CFG_VALID, "storage.cfg is valid; storages: %zu"), d->core->config->n_storages);
 }

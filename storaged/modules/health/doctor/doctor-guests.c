@@ -69,12 +69,12 @@ static void report_unusable(Round *round, const Guest *g, const DiskRef *n, cons
         bool stops_guest = disk_ref_is_current(n) && job_managed_get(round->d->job, storage, &err) > 0;
 
         round->n_missing++;
-        doctor_row(round->d, stops_guest ? "error" : "warning", "GUEST_VOLUME_UNUSABLE", g->id,
-                   manage_get_remedy(why->code),
-                   PUBLIC_MSG(GUEST_VOLUME_UNUSABLE, "guest %s has '%s' as %s, which storaged can't activate: %.400s",
-                              value, volume, text, reason),
-                   g->id, n->volid, n->slot, why->text);
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(&round->d->problems,
+                    &(Problem) { "GUEST_VOLUME_UNUSABLE", stops_guest ? SEVERITY_ERROR : SEVERITY_WARNING,
+                                 .guest = g->id, .volume = n->volid, .remedy = manage_get_remedy(why->code) },
+                    PUBLIC_MSG(GUEST_VOLUME_UNUSABLE, "guest %s has '%s' as %s, which storaged can't activate: %.400s",
+                               value, volume, text, reason),
+                    g->id, n->volid, n->slot, why->text);
 }
 
 static void check_exists(Round *round, const Guest *g, const DiskRef *n)
@@ -88,12 +88,14 @@ static void check_exists(Round *round, const Guest *g, const DiskRef *n)
         if (r != -ENOENT)
                 return;
         round->n_missing++;
-        doctor_row(round->d, disk_ref_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
-                   PUBLIC_MSG(DO_RESTORE_VOLUME, "restore the volume, or correct the guest's configuration"),
-                   PUBLIC_MSG(GUEST_VOLUME_MISSING, "guest %s has '%s' as %s%s%s, but there is no such volume", value,
-                              volume, text),
-                   g->id, n->volid, n->slot, n->section ? " in section " : "", n->section ?: "");
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(&round->d->problems,
+                    &(Problem) { "GUEST_VOLUME_MISSING", disk_ref_is_current(n) ? SEVERITY_ERROR : SEVERITY_WARNING,
+                                 .guest = g->id, .volume = n->volid,
+                                 .remedy = PUBLIC_MSG(DO_RESTORE_VOLUME,
+                                                      "restore the volume, or correct the guest's configuration") },
+                    PUBLIC_MSG(GUEST_VOLUME_MISSING, "guest %s has '%s' as %s%s%s, but there is no such volume", value,
+                               volume, text),
+                    g->id, n->volid, n->slot, n->section ? " in section " : "", n->section ?: "");
 }
 
 /*
@@ -115,14 +117,14 @@ static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
         if (volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(
-                round->d, "warning", "GUEST_STORAGE_OFF", g->id,
-                MSG(CHANGE_STORAGE_DISABLE_NODES_SET,
-                    "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct the guest's configuration"),
-                MSG(HAS_BUT_STORAGE_NOT_ENABLED_NODE,
-                    "guest %s has '%s' as %s, but that storage is not enabled on this node"),
-                g->id, n->volid, n->slot);
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(&round->d->problems,
+                    &(Problem) { "GUEST_STORAGE_OFF", SEVERITY_WARNING, .guest = g->id, .volume = n->volid,
+                                 .remedy = MSG(CHANGE_STORAGE_DISABLE_NODES_SET,
+                                               "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct "
+                                               "the guest's configuration") },
+                    MSG(HAS_BUT_STORAGE_NOT_ENABLED_NODE,
+                        "guest %s has '%s' as %s, but that storage is not enabled on this node"),
+                    g->id, n->volid, n->slot);
 }
 
 static void check_writable(Round *round, const Guest *g, const DiskRef *n)
@@ -136,13 +138,14 @@ static void check_writable(Round *round, const Guest *g, const DiskRef *n)
         if (!may_be_started || !writes_to_template || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(round->d, "warning", "GUEST_DISK_TEMPLATE", g->id,
-                   PUBLIC_MSG(DO_CLONE_TEMPLATE, "give the guest a clone of it, or mark the guest as a template"),
-                   PUBLIC_MSG(GUEST_DISK_TEMPLATE,
-                              "guest %s can't start: '%s' (%s) is a template, which can't be written", value, volume,
-                              text),
-                   g->id, n->volid, n->slot);
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(
+                &round->d->problems,
+                &(Problem) { "GUEST_DISK_TEMPLATE", SEVERITY_WARNING, .guest = g->id, .volume = n->volid,
+                             .remedy = PUBLIC_MSG(DO_CLONE_TEMPLATE,
+                                                  "give the guest a clone of it, or mark the guest as a template") },
+                PUBLIC_MSG(GUEST_DISK_TEMPLATE, "guest %s can't start: '%s' (%s) is a template, which can't be written",
+                           value, volume, text),
+                g->id, n->volid, n->slot);
 }
 
 /* Reports a guest that writes to a snapshot. A locked guest is skipped, since Proxmox VE may be renaming its layers. */
@@ -153,9 +156,10 @@ static void check_snapshot(Round *round, const Guest *g, const DiskRef *n)
         if (!is_written || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
-                   "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(&round->d->problems,
+                    &(Problem) { "GUEST_DISK_SNAPSHOT", SEVERITY_ERROR, .guest = g->id, .volume = n->volid,
+                                 .remedy = GUEST_LEAVE_SNAPSHOT },
+                    "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
 }
 
 static void check_machine(Round *round, const Guest *g, const DiskRef *n)
@@ -169,12 +173,13 @@ static void check_machine(Round *round, const Guest *g, const DiskRef *n)
             !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
-        doctor_row(round->d, "error", "GUEST_MACHINE_OLD", g->id,
-                   PUBLIC_MSG(DO_RAISE_MACHINE, "raise its machine version, or use a raw volume"),
-                   PUBLIC_MSG(GUEST_MACHINE_OLD, "guest %s can't start: '%s' (%s) needs machine version 10.0 or later",
-                              value, volume, text),
-                   g->id, n->volid, n->slot);
-        doctor_set_objects(round->d, g->id, n->volid);
+        problem_add(
+                &round->d->problems,
+                &(Problem) { "GUEST_MACHINE_OLD", SEVERITY_ERROR, .guest = g->id, .volume = n->volid,
+                             .remedy = PUBLIC_MSG(DO_RAISE_MACHINE, "raise its machine version, or use a raw volume") },
+                PUBLIC_MSG(GUEST_MACHINE_OLD, "guest %s can't start: '%s' (%s) needs machine version 10.0 or later",
+                           value, volume, text),
+                g->id, n->volid, n->slot);
 }
 
 static const char *explain_missing_lease(const Round *round, const Guest *g, const DiskRef *n, const char *storage)
@@ -185,11 +190,12 @@ static const char *explain_missing_lease(const Round *round, const Guest *g, con
                 return MSG(STOP_GUEST_GIVE_DISK_NAME,
                            "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition");
         if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
-                return doctor_action(round->d, PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage), storage);
+                return problem_text(&round->d->problems, PUBLIC_MSG(DO_MANAGE, "run `pvesm manage %s`", storage),
+                                    storage);
         if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
-                return doctor_action(round->d,
-                                     PUBLIC_MSG(DO_ACTIVATE, "run `pvesm activate %s` on node %s", volume, node),
-                                     command_name_argument(n->volid, "VOLUME"), round->d->node);
+                return problem_text(&round->d->problems,
+                                    PUBLIC_MSG(DO_ACTIVATE, "run `pvesm activate %s` on node %s", volume, node),
+                                    command_name_argument(n->volid, "VOLUME"), round->d->node);
         return MSG(TAKES_LEASE_WITHIN_MINUTE_LOG_SAYS,
                    "storaged takes the lease within a minute, or its log says why it can't");
 }
@@ -213,22 +219,24 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
                 return;
         round->n_unheld++;
         if (!volume_is_free(v))
-                doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
-                           PUBLIC_MSG(DO_MOVE_LEASE,
-                                      "make sure that nothing uses the volume on that node, and deactivate it there"),
-                           PUBLIC_MSG(GUEST_LEASE_ELSEWHERE,
-                                      "guest %s runs on '%s' (%s), but node '%s' holds its lease", value, volume, text,
-                                      node),
-                           g->id, n->volid, n->slot, volume_get_holder(v));
+                problem_add(&round->d->problems,
+                            &(Problem) { "GUEST_WITHOUT_LEASE", SEVERITY_ERROR, .guest = g->id, .volume = n->volid,
+                                         .remedy = PUBLIC_MSG(DO_MOVE_LEASE, "make sure that nothing uses the volume "
+                                                                             "on that node, and deactivate it there") },
+                            PUBLIC_MSG(GUEST_LEASE_ELSEWHERE,
+                                       "guest %s runs on '%s' (%s), but node '%s' holds its lease", value, volume, text,
+                                       node),
+                            g->id, n->volid, n->slot, volume_get_holder(v));
         else
-                doctor_row(
-                        round->d, "warning", "GUEST_WITHOUT_LEASE", g->id, explain_missing_lease(round, g, n, storage),
+                problem_add(
+                        &round->d->problems,
+                        &(Problem) { "GUEST_WITHOUT_LEASE", SEVERITY_WARNING, .guest = g->id, .volume = n->volid,
+                                     .remedy = explain_missing_lease(round, g, n, storage) },
                         PUBLIC_MSG(
                                 GUEST_WITHOUT_LEASE,
                                 "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
                                 value, volume, text),
                         g->id, n->volid, n->slot);
-        doctor_set_objects(round->d, g->id, n->volid);
 }
 
 /*
@@ -246,14 +254,15 @@ static void check_second_guest(Round *round, const Inventory *guests, const Gues
         if (job_read_records(round->d->job, n->volid, &v, &err) < 0 || v->is_local || v->is_shared_disk)
                 return;
         round->n_doubled++;
-        action = doctor_action(round->d,
-                               MSG(DETACH_ONE_RUN_SHARED_VOLUME_ADD,
-                                   "detach it from one of them, or run `pvesm shared-volume add %s`"),
-                               command_name_argument(n->volid, "VOLUME"));
-        doctor_row(round->d, "warning", "DISK_OF_TWO_GUESTS", n->volid, action,
-                   MSG(GUESTS_BOTH_HAVE, "guests %s and %s both have '%s', which is not marked as a shared disk"),
-                   g->id, other->id, n->volid);
-        doctor_set_objects(round->d, NULL, n->volid);
+        action = problem_text(&round->d->problems,
+                              MSG(DETACH_ONE_RUN_SHARED_VOLUME_ADD,
+                                  "detach it from one of them, or run `pvesm shared-volume add %s`"),
+                              command_name_argument(n->volid, "VOLUME"));
+        problem_add(&round->d->problems,
+                    &(Problem) { "DISK_OF_TWO_GUESTS", SEVERITY_WARNING, .volume = n->volid, .object = n->volid,
+                                 .remedy = action },
+                    MSG(GUESTS_BOTH_HAVE, "guests %s and %s both have '%s', which is not marked as a shared disk"),
+                    g->id, other->id, n->volid);
 }
 
 void check_guests(Doctor *d)
@@ -264,7 +273,7 @@ void check_guests(Doctor *d)
         Round round = { d, listed };
 
         if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE, .is_urgent = true }, &v, &err) < 0) {
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", err.text);
                 return;
         }
         round.drives = drives = double_use_make_index(&v);
@@ -284,6 +293,6 @@ void check_guests(Doctor *d)
                         check_second_guest(&round, &v, g, n);
                 }
         if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)
-                doctor_row(d, "ok", "GUESTS", NULL, NULL,
-                           MSG(NO_GUEST_LACKS_VOLUME_LEASE, "no guest lacks a volume or a lease"));
+                problem_add(&d->problems, &(Problem) { "GUESTS", SEVERITY_OK },
+                            MSG(NO_GUEST_LACKS_VOLUME_LEASE, "no guest lacks a volume or a lease"));
 }

@@ -109,12 +109,14 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
                 const char *node = k.nodes.items[i];
 
                 if (one->result == KNOCK_UNKNOWN)
-                        doctor_row(d, "info", "CHECK_FAILED", node, NULL, "can't try TCP port %u of node '%s'",
-                                   one->port, node);
+                        problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_INFO, .object = node },
+                                    "can't try TCP port %u of node '%s'", one->port, node);
                 else if (one->result == KNOCK_BLOCKED && !doctor_has_row(d, "LINK_DOWN", node))
-                        doctor_row(d, "warning", "PORT_BLOCKED", node, "open that port in the firewalls of both nodes",
-                                   "TCP port %u of node '%s' can't be reached; it is needed for %s", one->port, node,
-                                   describe_port(one->port));
+                        problem_add(&d->problems,
+                                    &(Problem) { "PORT_BLOCKED", SEVERITY_WARNING, .object = node,
+                                                 .remedy = "open that port in the firewalls of both nodes" },
+                                    "TCP port %u of node '%s' can't be reached; it is needed for %s", one->port, node,
+                                    describe_port(one->port));
         }
         return r;
 }
@@ -133,10 +135,11 @@ static void check_latency(Doctor *d)
                         unsigned long ms = strtoul(usec ?: "0", NULL, 10) / 1000;
 
                         if (ms >= LATENCY_MAX_MS)
-                                doctor_row(d, "info", "LINK_SLOW", m->name,
-                                           "give Corosync a faster network, or one of its own",
-                                           "a round trip to node '%s' takes %lu ms on cluster link %u", m->name, ms,
-                                           link);
+                                problem_add(
+                                        &d->problems,
+                                        &(Problem) { "LINK_SLOW", SEVERITY_INFO, .object = m->name,
+                                                     .remedy = "give Corosync a faster network, or one of its own" },
+                                        "a round trip to node '%s' takes %lu ms on cluster link %u", m->name, ms, link);
                 }
 }
 
@@ -187,25 +190,31 @@ static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link
         const Config *config = d->core->config;
 
         if (ha_is_used(d->core) && dlm_wait_is_possible(d->core))
-                doctor_row(d, "warning", "LINK_SHARED", "dlm", remedy,
-                           MSG(DLM_DEPENDS_COROSYNC_ONLY_LINK,
-                               "DLM depends on Corosync's only link: if its switch reboots, so do the nodes"));
+                problem_add(&d->problems,
+                            &(Problem) { "LINK_SHARED", SEVERITY_WARNING, .object = "dlm", .remedy = remedy },
+                            MSG(DLM_DEPENDS_COROSYNC_ONLY_LINK,
+                                "DLM depends on Corosync's only link: if its switch reboots, so do the nodes"));
         else if (is_reset)
-                doctor_row(d, ha_is_used(d->core) ? "warning" : "info", "LINK_SHARED", "ha", remedy,
-                           MSG(HA_DEPENDS_COROSYNC_ONLY_LINK, "HA depends on Corosync's only link: if its switch "
-                                                              "reboots, the watchdog resets this node"));
+                problem_add(&d->problems,
+                            &(Problem) { "LINK_SHARED", ha_is_used(d->core) ? SEVERITY_WARNING : SEVERITY_INFO,
+                                         .object = "ha", .remedy = remedy },
+                            MSG(HA_DEPENDS_COROSYNC_ONLY_LINK, "HA depends on Corosync's only link: if its switch "
+                                                               "reboots, the watchdog resets this node"));
         else if (!ha_is_used(d->core) && fencing_get_watchdog_fd(d->core) >= 0)
-                doctor_row(d, "info", "LINK_SHARED", "fencing", remedy,
-                           MSG(FENCING_DEPENDS_COROSYNC_ONLY_LINK, "fencing depends on Corosync's only link: if its "
-                                                                   "switch reboots, the watchdog resets this node"));
+                problem_add(&d->problems,
+                            &(Problem) { "LINK_SHARED", SEVERITY_INFO, .object = "fencing", .remedy = remedy },
+                            MSG(FENCING_DEPENDS_COROSYNC_ONLY_LINK, "fencing depends on Corosync's only link: if its "
+                                                                    "switch reboots, the watchdog resets this node"));
         if (migrates_on_link)
-                doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
+                problem_add(&d->problems, &(Problem) { "LINK_SHARED", SEVERITY_INFO, .remedy = remedy },
+                            "Corosync's only link also carries migrations");
         for (size_t i = 0; i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
 
                 if (storage_config_is_enabled_on(s, d->core->node) && is_reached_from(s, self->ip))
-                        doctor_row(d, "info", "LINK_SHARED", s->id, remedy,
-                                   "Corosync's only link also carries storage '%s'", s->id);
+                        problem_add(&d->problems,
+                                    &(Problem) { "LINK_SHARED", SEVERITY_INFO, .storage = s->id, .remedy = remedy },
+                                    "Corosync's only link also carries storage '%s'", s->id);
         }
 }
 
@@ -240,6 +249,6 @@ void check_network(Doctor *d)
         if (!self->other_ips[0][0])
                 check_only_link(d, self, migrates_on_link, is_reset);
         if (check_ports(d, &networks, &why) < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", why.text);
         check_latency(d);
 }

@@ -52,9 +52,14 @@ static void check_alarms(Doctor *d)
 
                 if (json_find_row(d->rows, "alarm", id))
                         continue;
-                doctor_row(d, is_reported_by(alarm, d->node) ? "info" : json_get_string(alarm, "severity"),
-                           "ALARM_OPEN", id, PUBLIC_MSG(DO_SHOW_ALL_FINDINGS, "run `pvesm doctor --all`"), "%s",
-                           json_get_string(alarm, "summary"));
+                problem_add(&d->problems,
+                            &(Problem) { "ALARM_OPEN",
+                                         is_reported_by(alarm, d->node)
+                                                 ? SEVERITY_INFO
+                                                 : severity_from_string(json_get_string(alarm, "severity")),
+                                         .storage = id,
+                                         .remedy = PUBLIC_MSG(DO_SHOW_ALL_FINDINGS, "run `pvesm doctor --all`") },
+                            "%s", json_get_string(alarm, "summary"));
                 row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
                 (void) json_copy_members(row, alarm, keys);
                 (void) json_copy_members(row, alarm, problem_object_keys);

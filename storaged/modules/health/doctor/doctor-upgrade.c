@@ -38,16 +38,21 @@ static void check_nodes(Doctor *d)
 static void report_tasks(Doctor *d, const NodeAnswer *a)
 {
         if (!json_object_is_type(a->data, json_type_array)) {
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, MSG(CANNOT_LIST_TASKS, "can't list its tasks: %s"),
-                           a->err.code < 0 ? a->err.text : MSG(INVALID_ANSWER, "invalid answer"));
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING },
+                            MSG(CANNOT_LIST_TASKS, "can't list its tasks: %s"),
+                            a->err.code < 0 ? a->err.text : MSG(INVALID_ANSWER, "invalid answer"));
                 return;
         }
         if (json_object_array_length(a->data) == 0)
-                doctor_row(d, "ok", "TASKS", NULL, NULL, MSG(NO_RUNNING_TASKS, "no running tasks"));
+                problem_add(&d->problems, &(Problem) { "TASKS", SEVERITY_OK },
+                            MSG(NO_RUNNING_TASKS, "no running tasks"));
         for (size_t i = 0; i < json_object_array_length(a->data); i++)
-                doctor_row(d, "warning", "TASK_RUNNING", json_get_string(json_object_array_get_idx(a->data, i), "upid"),
-                           MSG(WAIT_STOP_TASK, "wait for it, or stop it with pvesm task stop"),
-                           MSG(RESTART_MAY_INTERRUPT_TASK, "a restart may interrupt this task"));
+                problem_add(
+                        &d->problems,
+                        &(Problem) { "TASK_RUNNING", SEVERITY_WARNING,
+                                     .object = json_get_string(json_object_array_get_idx(a->data, i), "upid"),
+                                     .remedy = MSG(WAIT_STOP_TASK, "wait for it, or stop it with pvesm task stop") },
+                        MSG(RESTART_MAY_INTERRUPT_TASK, "a restart may interrupt this task"));
 }
 
 static void check_tasks(Doctor *d)
@@ -62,8 +67,10 @@ static void check_tasks(Doctor *d)
         }
         d->node = d->core->node;
         if (answers.n == 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, MSG(CHECK_COROSYNC_RUNS, "check that Corosync runs"),
-                           MSG(NO_NODE_COULD_ASKED, "no node could be asked"));
+                problem_add(&d->problems,
+                            &(Problem) { "CHECK_FAILED", SEVERITY_WARNING,
+                                         .remedy = MSG(CHECK_COROSYNC_RUNS, "check that Corosync runs") },
+                            MSG(NO_NODE_COULD_ASKED, "no node could be asked"));
 }
 
 static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
@@ -80,14 +87,18 @@ static void check_migrations(Doctor *d)
 
         d->check = "migrations";
         if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL,
-                           MSG(CANNOT_READ_MIGRATION_TICKETS, "can't read the migration tickets: %s"), fs_strerror(r));
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING },
+                            MSG(CANNOT_READ_MIGRATION_TICKETS, "can't read the migration tickets: %s"), fs_strerror(r));
         else if (volumes.n == 0)
-                doctor_row(d, "ok", "TICKETS", NULL, NULL, MSG(NO_MIGRATIONS_UNDER_WAY, "no migrations under way"));
+                problem_add(&d->problems, &(Problem) { "TICKETS", SEVERITY_OK },
+                            MSG(NO_MIGRATIONS_UNDER_WAY, "no migrations under way"));
         for (size_t i = 0; i < volumes.n && i < DOCTOR_ROWS_MAX; i++)
-                doctor_row(d, "warning", "MIGRATION_RUNNING", volumes.items[i],
-                           MSG(WAIT_UNTIL_COMMITTED_ABORTED, "wait until it is committed or aborted"),
-                           MSG(VOLUME_HANDED_OVER_ANOTHER_NODE, "this volume is being handed over to another node"));
+                problem_add(&d->problems,
+                            &(Problem) { "MIGRATION_RUNNING", SEVERITY_WARNING, .volume = volumes.items[i],
+                                         .object = volumes.items[i],
+                                         .remedy = MSG(WAIT_UNTIL_COMMITTED_ABORTED,
+                                                       "wait until it is committed or aborted") },
+                            MSG(VOLUME_HANDED_OVER_ANOTHER_NODE, "this volume is being handed over to another node"));
 }
 
 static void check_upgrade(Doctor *d)

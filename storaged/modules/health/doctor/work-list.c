@@ -119,7 +119,7 @@ int job_list_work(Job *j, bool is_cluster, json_object **ret, struct storaged_er
 
 /* --- the doctor's checks for damaged records and stuck work */
 
-static void report(Doctor *d, const char *severity, const char *code, const Work *w, const char *verb)
+static void report(Doctor *d, enum severity severity, const char *code, const Work *w, const char *verb)
 {
         AUTO(strbuf_deinit) StrBuf action = STRBUF_INIT;
 
@@ -127,14 +127,16 @@ static void report(Doctor *d, const char *severity, const char *code, const Work
                 strbuf_addf(&action, MSG(TO_CONTINUE, "to continue: %s"), w->resume);
         if (w->undo)
                 strbuf_addf(&action, MSG(TO_UNDO, "%sto undo: %s"), w->resume ? "; " : "", w->undo);
-        doctor_row(
-                d, severity, code, w->object,
-                action.data
-                        ?: PUBLIC_MSG(DO_WAIT_FOR_RETRY, "storaged tries again by itself; its log says why that fails"),
+        problem_add(
+                &d->problems,
+                &(Problem) {
+                        code, severity, .object = w->object, .storage = str_eq(w->kind, "drain") ? w->object : NULL,
+                        .remedy =
+                                action.data
+                                        ?: PUBLIC_MSG(DO_WAIT_FOR_RETRY,
+                                                      "storaged tries again by itself; its log says why that fails") },
                 "this %s %s%s%s%s%s", w->kind, verb, w->step ? ", at the step " : "", w->step ?: "",
                 w->error ? ": " : "", w->error ?: "");
-        if (str_eq(w->kind, "drain"))
-                JSON_SET(json_get_row(d->rows, json_count_rows(d->rows) - 1), J_STRING("storage", w->object));
 }
 
 static bool is_damaged(const RecordKind *kind, const RecordEntry *entry)
@@ -172,9 +174,11 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
                                 continue;
                         n++;
                         record_expand(&remedy, kind->remedy ?: "remove it", entry->name, entry->path);
-                        doctor_row(d, "error", "RECORD_DAMAGED", entry->path, remedy.data,
-                                   PUBLIC_MSG(RECORD_DAMAGED, "%s is damaged, or of a newer release", value),
-                                   entry->path);
+                        problem_add(&d->problems,
+                                    &(Problem) { "RECORD_DAMAGED", SEVERITY_ERROR, .object = entry->path,
+                                                 .remedy = remedy.data },
+                                    PUBLIC_MSG(RECORD_DAMAGED, "%s is damaged, or of a newer release", value),
+                                    entry->path);
                 }
         }
         if (r < 0)
@@ -204,17 +208,20 @@ void check_records(Doctor *d)
                 check_task(d->job, w);
                 const bool is_stuck = i < n_own && w->state == WORK_PENDING && time(NULL) - w->since > STUCK_S;
                 if (w->state == WORK_STOPPED || is_stuck) {
-                        report(d, "warning", "WORK_STOPPED", w,
+                        report(d, SEVERITY_WARNING, "WORK_STOPPED", w,
                                w->state == WORK_STOPPED ? "has stopped" : "makes no progress");
                         n++;
                 }
         }
         if (r < 0)
-                doctor_row(d, "warning", "CHECK_FAILED", NULL,
-                           PUBLIC_MSG(DO_READ_CLUSTERFS_LOG, "see the log of the cluster file system"), "%s", err.text);
+                problem_add(&d->problems,
+                            &(Problem) { "CHECK_FAILED", SEVERITY_WARNING,
+                                         .remedy = PUBLIC_MSG(DO_READ_CLUSTERFS_LOG,
+                                                              "see the log of the cluster file system") },
+                            "%s", err.text);
         else if (n == 0)
-                doctor_row(d, "ok", "RECORDS", NULL, NULL,
-                           MSG(NO_DAMAGED_RECORDS, "no damaged records, and no work that has stopped"));
+                problem_add(&d->problems, &(Problem) { "RECORDS", SEVERITY_OK },
+                            MSG(NO_DAMAGED_RECORDS, "no damaged records, and no work that has stopped"));
 }
 
 /*
@@ -228,13 +235,13 @@ void check_work_before_upgrade(Doctor *d)
 
         d->check = "work";
         if (list_all(d->job, &list, &err) < 0)
-                doctor_row(d, "info", "CHECK_FAILED", NULL, NULL,
-                           MSG(CANNOT_LIST_UNFINISHED_WORK, "can't list the unfinished work: %s"), err.text);
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_INFO },
+                            MSG(CANNOT_LIST_UNFINISHED_WORK, "can't list the unfinished work: %s"), err.text);
         for (size_t i = 0, n = 0; i < list.n && n < DOCTOR_ROWS_MAX; i++) {
                 const Work *w = &list.items[i];
 
                 if (w->state != WORK_RUNNING && !str_eq(w->kind, "node") && !str_eq(w->kind, ticket_record_kind.work)) {
-                        report(d, "info", "WORK_UNFINISHED", w, "is unfinished");
+                        report(d, SEVERITY_INFO, "WORK_UNFINISHED", w, "is unfinished");
                         n++;
                 }
         }

@@ -334,7 +334,7 @@ static int make_report(Findings *f, Problems *list)
                         suspect(f, list, p);
         f->report.unknown = TAKE(list->unknown);
         f->report.elsewhere = TAKE(list->elsewhere);
-        return list->has_failed || !f->local || !f->shared ? -ENOMEM : 0;
+        return 0;
 }
 
 /* Tells the listeners if a problem has begun or ended, or has another severity or advice. */

@@ -243,8 +243,11 @@ void check_targets(Doctor *d)
                 return;
         if (job_notify_file_read(d->job, &err) < 0 || m->config.n_usable > 0)
                 return;
-        doctor_row(d, "info", "ALARMS_REACH_NOBODY", NULL,
-                   MSG(DO_ADD_TARGET, "add a mail server, a webhook or a script with `pvesm notify add`"),
-                   MSG(ALARMS_REACH_NOBODY, "alarms are sent to nobody, because no notification target is in use; they "
-                                            "show only in the journal, the web interface and `pvesm alarm list`"));
+        problem_add(&d->problems,
+                    &(Problem) { "ALARMS_REACH_NOBODY", SEVERITY_INFO,
+                                 .remedy = MSG(DO_ADD_TARGET,
+                                               "add a mail server, a webhook or a script with `pvesm notify add`") },
+                    MSG(ALARMS_REACH_NOBODY,
+                        "alarms are sent to nobody, because no notification target is in use; they "
+                        "show only in the journal, the web interface and `pvesm alarm list`"));
 }

@@ -2,6 +2,7 @@
 /* The problems of this node and of the cluster. */
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/message.h"
 #include "cluster/membership.h"
@@ -179,7 +180,7 @@ void problems_of_workers(Problems *list)
                               DO_FREE_WORKERS,
                               "repair the storage that they wait for; or move all guests away, then reboot") };
 
-        list->has_failed |= n < 0;
+        alloc_check(n >= 0);
         if (n <= 0)
                 return;
         p.alarm.text = problem_text(

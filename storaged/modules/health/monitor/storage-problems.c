@@ -175,7 +175,7 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
         json_object *check;
 
         if (status->reason[0])
-                list->has_failed |= reason_add_checks(status->reason, current) < 0;
+                (void) reason_add_checks(status->reason, current);
         for (size_t i = 0; (check = json_get_row(current, i)); i++)
                 add_check(list, s, check,
                           (Problem) { .remedy = json_get_string(check, "action") ?: remedy, .since = status->since });

@@ -7,8 +7,9 @@
 #include "modules/san/multipath/multipath-config.h"
 #include "modules/san/record-kinds.h"
 
-static int read_removals(Core *c, void *d, struct storaged_error *err)
+static int read_removals(Core *c, void *doctor, struct storaged_error *err)
 {
+        Doctor *d = doctor;
         AUTO(record_list_deinit) RecordList journals = { 0 };
 
         TRY(record_list(&c->paths, &lun_removal_record_kind, &journals, err));
@@ -16,7 +17,8 @@ static int read_removals(Core *c, void *d, struct storaged_error *err)
                 const char *wwid = journal->name, *step = json_get_string(journal->data, "step");
 
                 if (!step && record_damaged(&c->paths, &lun_removal_record_kind, wwid, err) < 0) {
-                        doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err->text);
+                        problem_add(&d->problems, &(Problem) { "LUN_REMOVAL", SEVERITY_WARNING, .lun = wwid }, "%s",
+                                    err->text);
                         continue;
                 }
                 AUTO(freep)
@@ -26,10 +28,10 @@ static int read_removals(Core *c, void *d, struct storaged_error *err)
                                                  : MSG(RUN_LUN_REMOVE_AGAIN_UNLESS_TASK,
                                                        "run pvesm lun remove %s again, unless a task is doing it now"),
                                          wwid);
-                doctor_row(d, "warning", "LUN_REMOVAL", wwid, action,
-                           PUBLIC_MSG(LUN_REMOVAL_UNFINISHED, "the removal of this LUN is unfinished; next step: %s",
-                                      step),
-                           step);
+                problem_add(&d->problems, &(Problem) { "LUN_REMOVAL", SEVERITY_WARNING, .lun = wwid, .remedy = action },
+                            PUBLIC_MSG(LUN_REMOVAL_UNFINISHED, "the removal of this LUN is unfinished; next step: %s",
+                                       step),
+                            step);
         }
         return 0;
 }
@@ -39,14 +41,16 @@ void check_luns(Doctor *d)
         const char *error = multipath_config_get_error(d->core);
 
         if (error)
-                doctor_row(
-                        d, "error", "MULTIPATH_CFG", "multipath.cfg",
-                        PUBLIC_MSG(DO_CORRECT_MULTIPATH, "correct it; pvesm lun multipath shows whether it is applied"),
-                        PUBLIC_MSG(MULTIPATH_NOT_APPLIED, "the cluster's multipath.cfg is not applied on this node: %s",
-                                   reason),
-                        error);
+                problem_add(&d->problems,
+                            &(Problem) { "MULTIPATH_CFG", SEVERITY_ERROR, .object = "multipath.cfg",
+                                         .remedy = PUBLIC_MSG(
+                                                 DO_CORRECT_MULTIPATH,
+                                                 "correct it; pvesm lun multipath shows whether it is applied") },
+                            PUBLIC_MSG(MULTIPATH_NOT_APPLIED,
+                                       "the cluster's multipath.cfg is not applied on this node: %s", reason),
+                            error);
         else if (multipath_config_is_applied(d->core))
-                doctor_row(d, "ok", "MULTIPATH_CFG", NULL, NULL,
-                           MSG(CLUSTER_MULTIPATH_CFG_APPLIED, "the cluster's multipath.cfg is applied"));
+                problem_add(&d->problems, &(Problem) { "MULTIPATH_CFG", SEVERITY_OK },
+                            MSG(CLUSTER_MULTIPATH_CFG_APPLIED, "the cluster's multipath.cfg is applied"));
         doctor_read_files(d, "removals of LUNs", read_removals, d);
 }

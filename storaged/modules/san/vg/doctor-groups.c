@@ -20,14 +20,17 @@ static void check_group(Doctor *d, const char *id, const char *vg)
         (void) membership_get_members(d->core->members, &n_members);
         (void) snprintf(action, sizeof(action), "run `pvesm vg protect %s`", vg);
         if (disks.n > 0)
-                doctor_row(
-                        d, n_members > 1 ? "warning" : "info", "VG_UNPROTECTED", id, action,
+                problem_add(
+                        &d->problems,
+                        &(Problem) { "VG_UNPROTECTED", n_members > 1 ? SEVERITY_WARNING : SEVERITY_INFO, .storage = id,
+                                     .remedy = action },
                         MSG(VGCHANGE_AY_NODE_ACTIVATE_DISKS,
                             "`vgchange -ay` on any node would activate %zu of its disks without a lease, such as %s"),
                         disks.n, disks.items[0]);
         else if (job_vg_is_protected(d->job, vg, &ignored) == 0)
-                doctor_row(d, "info", "VG_UNPROTECTED", id, action,
-                           "`vgchange -ay` on any node would activate its future disks without a lease");
+                problem_add(&d->problems,
+                            &(Problem) { "VG_UNPROTECTED", SEVERITY_INFO, .storage = id, .remedy = action },
+                            "`vgchange -ay` on any node would activate its future disks without a lease");
 }
 
 void check_group_protection(Doctor *d)
