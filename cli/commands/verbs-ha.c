@@ -98,7 +98,7 @@ static const char *state_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
         (void) buf;
         if (!error)
                 return "in use";
-        return str_skip(error, "rule '") ? "ignored (conflicts)" : "partly in use";
+        return json_get_bool(row, "ignored", false) ? "ignored (conflicts)" : "partly in use";
 }
 
 static void show_rules(Cli *c, json_object *data)

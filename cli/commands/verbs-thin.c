@@ -39,15 +39,6 @@ static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
         return json_get_bool(row, "unfinished", false) ? "unfinished" : "ready";
 }
 
-static bool repeats_a_reason(json_object *plan)
-{
-        JSON_EACH (disk, json_get(plan, "disks"))
-                if (json_get(disk, "reason") &&
-                    str_skip(json_get_string(plan, "error") ?: "", json_get_string(disk, "reason")))
-                        return true;
-        return false;
-}
-
 static void show_inflation(Cli *c, json_object *plan)
 {
         static const Column columns[] = {
@@ -73,7 +64,7 @@ static void show_inflation(Cli *c, json_object *plan)
                 print_member("", disk, "reason");
                 print_member("  ", disk, "remedy");
         }
-        if (!repeats_a_reason(plan))
+        if (!json_get(json_get(plan, "error_objects"), "volume")) /* the reason of a disk is printed above */
                 print_member("", plan, "error");
 }
 

@@ -19,6 +19,7 @@
 #include "core/config/config.h"
 #include "core/job/upid.h"
 #include "core/module.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
@@ -539,4 +540,51 @@ bool hidden_prune(const Request *r, json_object *o)
 bool hidden_is_in_text(const Request *r, const char *text)
 {
         return names_hidden(view_of(r), text);
+}
+
+/* --- filtering an error */
+
+static ErrorObjects get_named_objects(const Request *r)
+{
+        const char *volume = request_get(r, "volume");
+
+        return (ErrorObjects) {
+                .storage = request_get(r, "storage"),
+                .volume = volume && strchr(volume, ':') ? volume : NULL,
+                .guest = request_get(r, "guest") ?: request_get(r, "vmid"),
+                .job = r->route && str_skip(r->route->path, "/cluster/backup/") ? request_get(r, "id") : NULL,
+                .lun = request_get(r, "wwid"),
+                .node = request_get(r, "member"),
+        };
+}
+
+/* Whether one of the objects is hidden. What the caller has named in the request is no secret. */
+static bool has_hidden_object(const Request *r, const ErrorObjects *objects)
+{
+        const ErrorObjects named = get_named_objects(r);
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        const bool names_guest = str_eq(objects->guest, named.guest) || str_eq(objects->guest, request_get(r, "name"));
+        if (objects->guest && !names_guest && is_hidden_guest(r, objects->guest))
+                return true;
+        if (!str_eq(objects->storage, named.storage) && is_hidden_storage(r, objects->storage))
+                return true;
+        if (!objects->volume || volid_split(objects->volume, storage, &volname, NULL) < 0)
+                return false;
+        const bool is_named = str_eq(objects->volume, named.volume) || str_eq(volname, request_get(r, "volume"));
+        return !is_named && is_hidden_volume(r, storage, volname);
+}
+
+void hidden_filter_error(const Request *r, int status, struct storaged_error *err)
+{
+        const ErrorObjects objects = error_get_objects(err), named = get_named_objects(r);
+        /* The text may quote a plugin or a tool, whose errors have no objects. These statuses only quote the caller. */
+        const bool may_quote = status != 400 && status != 403 && status != 404;
+
+        if (hidden_applies(r) && (has_hidden_object(r, &objects) || (may_quote && hidden_is_in_text(r, err->text)))) {
+                (void) snprintf(err->text, sizeof(err->text), HIDDEN_TEXT);
+                err->objects[0] = '\0';
+        }
+        error_add_objects(err, &named);
 }

@@ -21,6 +21,11 @@ int hidden_filter(const Request *r, Slice json, StrBuf *to);
  * Removes what is hidden from a tree that nobody else uses. Returns true if the whole tree is about something hidden.
  */
 bool hidden_prune(const Request *r, json_object *o);
+/*
+ * Replaces an error that concerns something hidden. Then adds the objects that the request names. `status` is the
+ * error's HTTP status.
+ */
+void hidden_filter_error(const Request *r, int status, struct storaged_error *err);
 /* Whether a sentence or a name mentions something hidden. */
 bool hidden_is_in_text(const Request *r, const char *text);
 /* Whether NoAccess is on the HA resource vm:`name`, or on its libvirt domain. `name` may be NULL. */

@@ -27,6 +27,8 @@
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
+#include "wire/error-objects.h"
+#include "wire/json-scan.h"
 #include "wire/message-codes.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
@@ -95,6 +97,18 @@ int request_status_of(int code)
         return 500;
 }
 
+static void write_members(StrBuf *b, const struct storaged_error *err)
+{
+        AUTO_JSON *objects = error_objects_to_json(err);
+
+        if (err->code < 0)
+                jsonw_add_uint(b, "errno", (uint64_t) -err->code);
+        if (objects) {
+                jsonw_key(b, "objects");
+                jsonw_tree(b, objects);
+        }
+}
+
 char *request_error_body(RequestFormat format, int status, const struct storaged_error *err, size_t *ret_len)
 {
         bool is_param = err->param[0] && status >= 400 && status < 500;
@@ -121,6 +135,7 @@ char *request_error_body(RequestFormat format, int status, const struct storaged
                 jsonw_object_end(&b);
         }
         message_code_write(&b, "msg", err->text);
+        write_members(&b, err);
         jsonw_object_end(&b);
         *ret_len = b.len;
         text = strbuf_take(&b);
@@ -189,9 +204,7 @@ static void fail(Request *r, int status, const struct storaged_error *err)
                 finish_internal(r, NULL, err);
                 return;
         }
-        /* These three only repeat what the caller has sent. */
-        if (status != 400 && status != 403 && status != 404 && hidden_applies(r) && hidden_is_in_text(r, err->text))
-                (void) snprintf(shown.text, sizeof(shown.text), HIDDEN_TEXT);
+        hidden_filter_error(r, status, &shown);
         body = request_error_body(r->format, status, &shown, &len);
         log_full(status >= 500 ? LOG_ERR : LOG_DEBUG, 0, &context, "%s %.*s: %d %s%s%s", r->method, path_length(r),
                  r->target, status, err->param, err->param[0] ? ": " : "", err->text);

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/job.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -179,8 +180,8 @@ int job_forget_storage_rights(Job *j, const char *id, struct storaged_error *err
                 return 0;
         n = job_edit_users(j, forget_storage, (void *) id, &why);
         if (n < 0)
-                return error_set(
-                        err, n,
+                return error_quote(
+                        err, n, &why,
                         MSG(STORAGE_REMOVED_BUT_ACLS_REMAIN,
                             "storage '%s' was removed, but its ACLs remain; remove them with pvesm acl remove: %s"),
                         id, why.text);

@@ -11,6 +11,8 @@
 #include "base/parse.h"
 #include "core/job/task.h"
 #include "core/job/upid.h"
+#include "wire/error-objects.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static uint64_t get_uint(const Request *r, const char *name, uint64_t dflt)
@@ -96,12 +98,17 @@ static void get_task(Request *r)
                 request_reply_index(r, "name", names);
 }
 
-static int add_error(json_object *status, const struct storaged_error *error)
+static void add_error(const Request *r, json_object *status, const struct storaged_error *error)
 {
-        if (!error)
-                return 0;
-        return json_add_int(status, "error-status", request_status_of(error->code))
-                       ?: json_add_string(status, "error-param", error->param[0] ? error->param : NULL);
+        struct storaged_error shown = *error;
+
+        hidden_filter_error(r, 500, &shown);
+        if (!str_eq(shown.text, error->text)) {
+                JSON_SET(status, J_STRING("exitstatus", shown.text));
+                json_object_object_del(status, "exitstatus_msg");
+        }
+        JSON_SET(status, J_INT("error-status", request_status_of(error->code)), J_TEXT("error-param", error->param),
+                 J_VALUE("error-objects", error_objects_to_json(&shown)));
 }
 
 /* Also called when a wait ends, by a change or by its timeout. */
@@ -112,8 +119,9 @@ static void reply_status(void *userdata)
         AUTO_JSON *status = NULL;
         int n = task_store_status(r->core->tasks, request_get(r, "upid"), &status, &err);
 
-        if (n >= 0 && add_error(status, task_store_get_error(r->core->tasks, request_get(r, "upid"))) < 0)
-                n = error_set(&err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        const struct storaged_error *error = task_store_get_error(r->core->tasks, request_get(r, "upid"));
+        if (n >= 0 && error)
+                add_error(r, status, error);
         if (n < 0)
                 request_fail(r, n, &err);
         else

@@ -10,6 +10,7 @@
 #include "base/message.h"
 #include "base/timer.h"
 #include "base/try.h"
+#include "wire/error-objects.h"
 #include "wire/json.h"
 
 /* Longer arguments, such as the definition of a large guest, are passed in a file. */
@@ -118,7 +119,7 @@ static int ask(Job *j, Worker **w, const HelperCall *call, json_object **ret, st
         if (r >= 0)
                 return 0;
         if (call->subject)
-                return error_set(err, r, "%s: %s", call->subject, why.text);
+                return error_quote(err, r, &why, "%s: %s", call->subject, why.text);
         *err = why;
         return r;
 }

@@ -14,6 +14,7 @@
 #include "cluster/membership.h"
 #include "core/job/job.h"
 #include "core/nodes/links.h"
+#include "wire/error-objects.h"
 #include "wire/json-scan.h"
 
 typedef struct Asked Asked;
@@ -70,6 +71,7 @@ static void on_here(void *userdata, const Reply *reply, const struct storaged_er
         NodeAnswer *answer = &n->asked->answers[n->index];
 
         answer->usec = clock_usec(CLOCK_REALTIME);
+        answer->own_code = err ? err->code : 0;
         if (err)
                 answer->err = *err;
         else if (reply->raw && n->asked->keeps_text)
@@ -126,11 +128,14 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
                 return;
         }
         message = everywhere_get_reason(o);
-        if (status == 200)
+        if (status == 200) {
                 answer->data = json_object_get(json_get(o, "data"));
-        else
-                (void) error_set(&answer->err, everywhere_code_of_status(status), "%.*s",
-                                 message ? (int) strcspn(message, "\n") : 12, message ? message : "it refused  ");
+                return;
+        }
+        (void) error_set(&answer->err, everywhere_code_of_status(status), "%.*s",
+                         message ? (int) strcspn(message, "\n") : 12, message ? message : "it refused  ");
+        error_objects_from_json(&answer->err, json_get(o, "objects"));
+        answer->own_code = -(int) json_get_int(o, "errno", 0);
 }
 
 static void on_there(void *userdata, int status, const char *body, size_t len, const struct storaged_error *err)
@@ -145,6 +150,8 @@ static void on_there(void *userdata, int status, const char *body, size_t len, c
                 take_text(answer, json_scan_find((Slice) { body, len }, "data"));
         else
                 take_answer(answer, status, body, len);
+        if (err) /* the errors of a link name its node */
+                error_add_objects(&answer->err, ABOUT(.node = answer->node));
         one_done(n->asked);
 }
 
@@ -172,8 +179,10 @@ static void ask_node(Core *c, const EverywhereCall *call, AskedNode *n)
                               answer->node);
         else
                 r = links_pass_on(c->links, &link, on_there, n, &answer->err);
-        if (r < 0)
+        if (r < 0) {
+                error_add_objects(&answer->err, ABOUT(.node = answer->node));
                 one_done(n->asked);
+        }
 }
 
 static void add_node(Asked *a, const char *name, bool is_local)

@@ -9,6 +9,8 @@ typedef struct NodeAnswer {
         json_object *data;         /* NULL: see err */
         uint64_t usec;             /* when it came, CLOCK_REALTIME */
         struct storaged_error err; /* -ETIMEDOUT: the node is silent; -ETIME: something did not answer the node */
+        /* The error code that the node itself had, which `err` has only roughly. 0 if it is unknown. */
+        int own_code;
 } NodeAnswer;
 
 /* `answers` is borrowed, and in the order of the nodes. */

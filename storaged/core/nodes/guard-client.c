@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "base/try.h"
+#include "wire/error-objects.h"
 #include "wire/protocol/frame.h"
 
 #define ANSWER_USEC (3 * USEC_PER_SEC)
@@ -138,7 +139,7 @@ int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, str
                 if (r >= 0)
                         return 0;
                 if (!is_transient || q->op == GUARD_OP_PING || now_usec() >= end_usec)
-                        return error_set(err, r, "%s", why.text);
+                        return error_quote(err, r, &why, "%s", why.text);
                 TRY(job_sleep(j, RETRY_USEC, err));
         }
 }

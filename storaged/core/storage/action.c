@@ -14,6 +14,7 @@
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/storage/storage.h"
+#include "wire/error-objects.h"
 #include "wire/json.h"
 
 #define TIMEOUT_USEC (30 * USEC_PER_SEC)
@@ -129,8 +130,9 @@ static int job_start(ActionJob *j, const ActionCall *call, struct storaged_error
         int r;
 
         if (!action || !type_has_op(type, SCHEMA_OP_ACT))
-                return error_set(err, -EOPNOTSUPP, "node '%s': type '%s' has no action '%s'", j->core->node, call->type,
-                                 call->action);
+                return error_set_about(err, -EOPNOTSUPP, ABOUT(.node = j->core->node),
+                                       "node '%s': type '%s' has no action '%s'", j->core->node, call->type,
+                                       call->action);
         if (has_storage) {
                 s = core_find_usable(j->core, call->storage ? call->storage : "", err);
                 if (!s)

@@ -13,6 +13,7 @@
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "core/storage/action.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 
 /* --- reading and removing the records of which volume group a storage uses */
@@ -223,7 +224,7 @@ int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answe
         int r = nodes && nodes[0] ? job_act(j, &a, ret, &why) : 0;
 
         if (r < 0 && ret->n == 0)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         return job_check_stop(j, err);
 }
 

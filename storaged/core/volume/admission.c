@@ -20,6 +20,7 @@
 #include "core/volume/local-group.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define ROLLBACK_WAIT_USEC (60 * USEC_PER_SEC)
@@ -459,7 +460,7 @@ int volume_read_end(Job *j, VolumeJob *v, struct storaged_error *err)
         if (r < 0 || finished >= 0 || v->failure.code < 0)
                 return r;
         if (finished == -ESTALE || !is_cut_off(finished))
-                return error_set(err, finished, "%s", why.text);
+                return error_quote(err, finished, &why, "%s", why.text);
         return survives_cut_off(v) ? check_ctime(j, v, err) : refuse_copy(v, err);
 }
 

@@ -24,6 +24,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "core/volume/lease.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -272,11 +273,11 @@ static int check_silent_node(Job *j, const Wanted *v, const char *node, json_obj
         if (m && !m->is_online && m->is_unexpected) /* `pvecm expected` has declared it off */
                 return 0;
         if (m && m->is_online)
-                return error_set(err, -EBUSY,
-                                 MSG(MAY_USE_VOLUME_WITHOUT_CLUSTER,
-                                     "node '%s' may use volume '%s' without a cluster-wide "
-                                     "lease (%.400s): start storaged there"),
-                                 node, v->volid, why->text);
+                return error_quote(err, -EBUSY, why,
+                                   MSG(MAY_USE_VOLUME_WITHOUT_CLUSTER,
+                                       "node '%s' may use volume '%s' without a cluster-wide "
+                                       "lease (%.400s): start storaged there"),
+                                   node, v->volid, why->text);
         return error_set(err, -EBUSY,
                          MSG(OFFLINE_MAY_USE_VOLUME,
                              "node '%s' is offline, and may use volume '%s' without a cluster-wide lease: make sure "
@@ -343,14 +344,15 @@ static int check_alone(Job *j, const Wanted *v, const struct storaged_error *why
         const StorageConfig *s = config_find(v->core->config, v->storage);
 
         if (!v->is_local)
-                return error_set(err, why->code, "%s", why->text);
+                return error_quote(err, why->code, why, "%s", why->text);
         if (!s || works_alone(v->core, s) || TRY(is_on_san(j, v, err)) == 0)
                 return 0;
-        return error_set(err, -EBUSY,
-                         MSG(ANOTHER_NODE_MAY_USE_VOLUME,
-                             "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: "
-                             "run `pvesm set %s --shared 1`, or limit it to one node"),
-                         v->volid, why->text, v->storage, v->storage);
+        return error_quote(
+                err, -EBUSY, why,
+                MSG(ANOTHER_NODE_MAY_USE_VOLUME,
+                    "another node may use volume '%s' (%.400s), and storage '%s' has no cluster-wide leases: "
+                    "run `pvesm set %s --shared 1`, or limit it to one node"),
+                v->volid, why->text, v->storage, v->storage);
 }
 
 /* Describes this node's use of the group. The storage's first activation on this node finds the group's UUID. */

@@ -23,6 +23,7 @@
 #include "core/volume/lock.h"
 #include "core/volume/shared-disk.h"
 #include "core/volume/volume.h"
+#include "wire/error-objects.h"
 
 #define SET_TEXT(to, text) ((void) snprintf(to, sizeof(to), "%s", text))
 #define EACH_ID(id, v) for (VolumeId *id = (v)->ids; id < (v)->ids + (v)->n_ids; id++)
@@ -412,7 +413,7 @@ static int store(Core *c, void *data, struct storaged_error *err)
         int r = cluster_lock_check_fence(&s->fence, &why);
 
         if (r < 0)
-                return error_set(err, r, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
+                return error_quote(err, r, &why, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
         if (is_lease(s->part))
                 return store_lease(c, s, err);
         if (s->part == RECORDS_TICKET)
@@ -448,7 +449,7 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                 return remove_move_states(j, v, lock, err);
         r = cluster_lock_prove(lock, &s.fence, &why);
         if (r < 0)
-                return error_set(err, r, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
+                return error_quote(err, r, &why, MSG(ON_QUOTED_VOLUME, "volume '%s': %s"), v->volid, why.text);
         r = job_in_io_thread(j, store, &s, err);
         fence_deinit(&s.fence);
         if (r >= 0 && is_lease(part))

@@ -7,6 +7,7 @@
 #include "cluster/membership.h"
 #include "core/module.h"
 #include "core/volume/lost-holder.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 bool settle_is_lost(const Core *c, const char *node)
@@ -37,13 +38,13 @@ void settle_note(SettleResults *results, int r, const struct storaged_error *why
 {
         results->is_pending |= r == SETTLE_E_PENDING;
         if (r < 0 && results->failure.code == 0)
-                (void) error_set(&results->failure, r, "%s", why->text);
+                (void) error_quote(&results->failure, r, why, "%s", why->text);
 }
 
 int settle_sum_up(const SettleResults *results, struct storaged_error *err)
 {
         if (results->failure.code < 0)
-                return error_set(err, results->failure.code, "%s", results->failure.text);
+                return error_quote(err, results->failure.code, &results->failure, "%s", results->failure.text);
         return results->is_pending ? SETTLE_E_PENDING : 0;
 }
 

@@ -20,6 +20,7 @@
 #include "core/volume/activation.h"
 #include "core/volume/lease.h"
 #include "core/volume/shared-disk.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 
 bool unleased_can_be_active(const Core *c, const StorageConfig *s)
@@ -89,7 +90,7 @@ static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_obje
                 if (one->err.code < 0 && is_ruled_out(j, v, one->node, one->err.code))
                         one->err.code = 0;
         if (r < 0 && ret->n == 0)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         return unleased_can_be_active(v->core, config_find(v->core->config, v->storage))
                        ? job_same_device_check(j, v, ret, err)
                        : 0;
@@ -167,10 +168,10 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
         if (answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced)
                 return 0;
         if (answers.items[0].data)
-                return error_set(err, -EBUSY,
-                                 MSG(CANNOT_ACTIVATE_VOLUME,
-                                     "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s"),
-                                 v->storage, v->volname, refusal->node, refusal->err.text);
+                return error_quote(err, -EBUSY, &refusal->err,
+                                   MSG(CANNOT_ACTIVATE_VOLUME,
+                                       "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s"),
+                                   v->storage, v->volname, refusal->node, refusal->err.text);
         if (MODULE_CALL(is_volume_unused_on, false, j, refusal->node, v->volname))
                 return 0;
         return error_set(err, -EBUSY,

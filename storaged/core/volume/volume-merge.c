@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "wire/error-objects.h"
 
 /* The job that takes the lock back. The job may outlive its request. */
 struct Relock {
@@ -87,7 +88,7 @@ int volume_merge_answer(VolumeJob *v, enum worker_question question, struct stor
                                                       "its worker must take the lock again first"),
                                  v->storage);
         if (v->failure.code < 0)
-                return error_set(err, v->failure.code, "%s", v->failure.text);
+                return error_quote(err, v->failure.code, &v->failure, "%s", v->failure.text);
         if (!v->merge.relock) {
                 Relock *k = v->merge.relock = xcalloc(1, sizeof(*k));
 

@@ -16,6 +16,7 @@
 #include "core/nodes/proof.h"
 #include "core/storage/storage.h"
 #include "core/volume/lock.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/on-remove.h"
@@ -173,7 +174,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 int r = finish(j, ids.items[i], &why);
 
                 if (r < 0)
-                        result = error_set(err, r, "%s", why.text);
+                        result = error_quote(err, r, &why, "%s", why.text);
                 else if (result == 0)
                         result = r;
                 if (r == -ECANCELED)

@@ -6,18 +6,21 @@
  * apart.
  */
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
 #define STORAGED_ERROR_TEXT 1024
 #define STORAGED_ERROR_PARAM 64
+#define STORAGED_ERROR_OBJECTS 192
 
 struct storaged_error {
         uint32_t size;                    /* of this struct when its owner was built */
         int32_t code;                     /* negative errno; 0: no error */
         char param[STORAGED_ERROR_PARAM]; /* the parameter that is wrong, or "" */
         char text[STORAGED_ERROR_TEXT];
+        char objects[STORAGED_ERROR_OBJECTS]; /* private to storaged; the struct of 0.6.0 ends before it */
 };
 
 #define STORAGED_ERROR_INIT { .size = (uint32_t) sizeof(struct storaged_error) }
@@ -32,6 +35,8 @@ static inline __attribute__((unused, format(printf, 4, 0))) int storaged_error_s
         err->code = code;
         (void) snprintf(err->param, sizeof(err->param), "%s", param ? param : "");
         (void) vsnprintf(err->text, sizeof(err->text), fmt, ap);
+        if (err->size != offsetof(struct storaged_error, objects))
+                err->objects[0] = '\0';
         return code;
 }
 

@@ -27,6 +27,7 @@
 #include "modules/config-backup/rules.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define FILE_WAIT_USEC UINT64_C(20000000)
@@ -602,9 +603,10 @@ static int apply(Job *j, Restore *x, json_object *result, struct storaged_error 
         job_undo(j);
         r = restore_all(j, x, true, &why);
         if (r < 0)
-                return error_set(err, r, "%s. %u of %u files were restored: repeat the restore for the others%s",
-                                 why.text, x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE], n_wanted,
-                                 x->adds_guests ? ". Warning: " GUESTS_WARNING : "");
+                return error_quote(err, r, &why,
+                                   "%s. %u of %u files were restored: repeat the restore for the others%s", why.text,
+                                   x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE], n_wanted,
+                                   x->adds_guests ? ". Warning: " GUESTS_WARNING : "");
         return job_read_config(j, err);
 }
 

@@ -13,6 +13,7 @@
 #include "core/nodes/nodes.h"
 #include "modules/drain/parts.h"
 #include "modules/drain/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 static Drain *drain_free(Drain *d)
@@ -123,9 +124,9 @@ static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct s
 {
         log_blocked(j, plan);
         if (d->failure.code < 0)
-                return error_set(err, -EIO,
-                                 MSG(DRAIN_STORAGE_INCOMPLETE, "the drain of storage '%s' is incomplete: %s"),
-                                 d->storage, d->failure.text);
+                return error_quote(err, -EIO, &d->failure,
+                                   MSG(DRAIN_STORAGE_INCOMPLETE, "the drain of storage '%s' is incomplete: %s"),
+                                   d->storage, d->failure.text);
         return error_set(
                 err, -EBUSY,
                 MSG(STORAGE_NOT_EMPTY,

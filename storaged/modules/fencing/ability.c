@@ -23,6 +23,7 @@
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 #include "modules/fencing/upkeep.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 /* --- the obstacles that the nodes have found */
@@ -136,7 +137,7 @@ int job_fencing_probe(Job *j, FencingState *fencing_state, const char *node, con
         r = run_dry(&(Cutoff) { j, fencing_state, node ?: "", storage, 0 }, &why);
         if (!node)
                 note_result(c, storage, r, why.text);
-        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+        return r < 0 ? error_quote(err, r, &why, "%s", why.text) : 0;
 }
 
 typedef struct Scan {
@@ -201,7 +202,7 @@ int job_fencing_probe_undo(Job *j, const char *node, const char *storage, struct
         int r = job_fencing_step(j, &(FencingStep) { node, storage, "fence-probe-undo", NULL }, &answer, &why);
 
         if (r < 0)
-                return error_set(err, r == -EPERM ? -EACCES : r, "%s", why.text);
+                return error_quote(err, r == -EPERM ? -EACCES : r, &why, "%s", why.text);
         if (json_get_int(answer, "refused", 0) != 1)
                 return 0;
         return error_set(
@@ -227,7 +228,7 @@ static int check_undo(Job *j, size_t i, void *data, struct storaged_error *err)
         const UndoCheck *u = data;
 
         if (job_fencing_probe_undo(j, u->nodes.items[i], u->storages.items[i], &why) == -EPERM)
-                return error_set(err, -EBUSY, "can't %s: %.900s", u->what, why.text);
+                return error_quote(err, -EBUSY, &why, "can't %s: %.900s", u->what, why.text);
         return job_check_stop(j, err);
 }
 

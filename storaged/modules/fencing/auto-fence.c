@@ -31,6 +31,7 @@
 #include "modules/fencing/return.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/volname.h"
 
 #define POLL_USEC (3 * USEC_PER_SEC)
@@ -343,8 +344,8 @@ static int take_step(Job *j, const FencingState *fencing_state, enum step step, 
                 return fence_on_managed(j, node, err);
         /* Ask first, so that the fence stays a proof, and no task fails, for as long as the node is not ready. */
         if (step == STEP_UNFENCE_RETURNED && job_return_ask(j, node, &why) < 0)
-                return error_set(err, why.code, "node '%s' stays fenced until it is rebooted, or this ends: %s", node,
-                                 why.text);
+                return error_quote(err, why.code, &why, "node '%s' stays fenced until it is rebooted, or this ends: %s",
+                                   node, why.text);
         return run_task(j, step, node, NULL, err);
 }
 
@@ -396,7 +397,7 @@ static int follow(Job *j, void *data, struct storaged_error *err)
                 is_watching |= step != STEP_NONE;
                 if (step >= STEP_FENCE && membership_is_majority(c->members) &&
                     take_step(j, &fencing_state, step, fencing_state.nodes.items[i], &why) < 0)
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
         }
         if (r >= 0 && is_watching)
                 background_task_schedule(c, &auto_fence_background_task, POLL_USEC);

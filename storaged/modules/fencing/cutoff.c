@@ -26,6 +26,7 @@
 #include "modules/fencing/rules.h"
 #include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
+#include "wire/error-objects.h"
 #include "wire/guest.h"
 #include "wire/json-literal.h"
 
@@ -330,8 +331,8 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
                 r = act(&x, node, "fence-register", NULL, NULL, &why);
         if (r >= 0 || is_bystander(&x, node))
                 return 0;
-        return error_set(
-                err, why.code,
+        return error_quote(
+                err, why.code, &why,
                 MSG(RESERVATION_ALSO_LOCK_OUT_NODE,
                     "a reservation would also lock out node '%s', which can't register%s: %.700s"),
                 node,
@@ -382,8 +383,8 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
                                      "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself"),
                                  agent, x->storage, trial.text);
         if (r < 0 && !membership_is_majority(job_get_core(x->job)->members))
-                return error_set(
-                        err, r,
+                return error_quote(
+                        err, r, &why,
                         MSG(CANNOT_TELL_WHETHER_NODE_FENCED, "can't tell whether node '%s' is fenced itself: %.800s"),
                         agent, why.text);
         return job_check_stop(x->job, err);
@@ -524,12 +525,12 @@ static int prepare_luns(const Cutoff *x, struct storaged_error *err)
         if (r >= 0)
                 return run_registration(&(Registration) { x, trusts_dry_runs }, err);
         if (r != -ENOKEY)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         why = (struct storaged_error) STORAGED_ERROR_INIT;
         if (register_others(x, &why) >= 0)
                 return probe(x, err);
         TRY(job_check_stop(x->job, err));
-        return error_set(err, -ENOKEY, "%s", why.text);
+        return error_quote(err, -ENOKEY, &why, "%s", why.text);
 }
 
 /*
@@ -800,7 +801,7 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
                 return job_check_stop(x->job, err);
         }
         if (r < 0)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (json_get_int(answer, "refused", 0) == 1)
                 job_log(x->job, "%s: warning: %s", x->storage, json_get_string(answer, "proof"));
         if (json_get(answer, "proof") || !is_user(x, x->node) || json_get(params, "keep-ceph"))

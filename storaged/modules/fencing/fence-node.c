@@ -31,6 +31,7 @@
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -254,12 +255,13 @@ static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *n
 
         if (membership_is_majority(c->members) || !is_shut_out(j, fencing_state, node, storages, &why))
                 return job_check_stop(j, err);
-        return error_set(err, -EBUSY,
-                         "%.600s: " MSG(SIDE_HAS_NO_MAJORITY_NOTHING,
-                                        "this side has no majority, so nothing was changed. Repair the cluster's "
-                                        "network, or the storage if it refuses all nodes. If the other nodes are lost, "
-                                        "power them off and run `pvesm unfence %s --force`"),
-                         why.text, c->node);
+        return error_quote(
+                err, -EBUSY, &why,
+                "%.600s: " MSG(SIDE_HAS_NO_MAJORITY_NOTHING,
+                               "this side has no majority, so nothing was changed. Repair the cluster's "
+                               "network, or the storage if it refuses all nodes. If the other nodes are lost, "
+                               "power them off and run `pvesm unfence %s --force`"),
+                why.text, c->node);
 }
 
 /*

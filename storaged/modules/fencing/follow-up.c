@@ -20,6 +20,7 @@
 #include "modules/fencing/silent-nodes.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -266,8 +267,8 @@ int job_dlm_wait_end(Job *j, struct storaged_error *err)
                 uint32_t id = (uint32_t) json_object_get_int64(json_get_row(ids, i));
 
                 if (!fenced_has(fencing_state.fenced, c->node) && end_wait(j, &fencing_state, id, &why) < 0)
-                        r = error_set(
-                                err, why.code,
+                        r = error_quote(
+                                err, why.code, &why,
                                 MSG(DLM_KEEPS_WAITING_NODE_ID, "DLM keeps waiting for the node with id %u: %.900s"), id,
                                 why.text);
         }

@@ -19,6 +19,7 @@
 #include "core/job/record.h"
 #include "core/job/thread.h"
 #include "modules/fencing/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define AGENT_TIMEOUT_S 90u
@@ -129,7 +130,7 @@ static int run_agent(Job *j, json_object *device, const char *action, struct sto
                 return error_set(err, r, MSG(NOT_FINISH, "%s %s did not finish within %u s"), a.program, action,
                                  AGENT_TIMEOUT_S);
         if (r < 0)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (a.result.status == 0 || (a.result.status == STATUS_OFF && str_eq(action, "status")))
                 return a.result.status;
         return error_set(err, -EIO, MSG(FAILED_WITH_EXIT_STATUS, "%s %s failed with exit status %d: %s"), a.program,
@@ -187,8 +188,8 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
                 if (r >= 0)
                         return 0;
                 if (r == -ECANCELED || r == -ENOENT || pause_s > ON_PAUSE_MAX_S)
-                        return error_set(err, r, MSG(SWITCH_NODE_HAND, "%s; switch node '%s' on by hand"), why.text,
-                                         node);
+                        return error_quote(err, r, &why, MSG(SWITCH_NODE_HAND, "%s; switch node '%s' on by hand"),
+                                           why.text, node);
                 job_log(j, "%s; trying again in %u s", why.text, pause_s);
                 TRY(job_sleep(j, pause_s * USEC_PER_SEC, err));
         }

@@ -39,6 +39,7 @@
 #include "modules/fencing/step.h"
 #include "modules/fencing/watchdog.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
@@ -199,8 +200,9 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (keep_key(j, f, &fencing_state, storages.items[i], &why) < 0)
-                        r = error_set(err, why.code, PUBLIC_MSG(ON_STORAGE, "storage '%s': %.900s", storage, reason),
-                                      storages.items[i], why.text);
+                        r = error_quote(err, why.code, &why,
+                                        PUBLIC_MSG(ON_STORAGE, "storage '%s': %.900s", storage, reason),
+                                        storages.items[i], why.text);
         }
         if (r == -ECANCELED)
                 return r;
@@ -325,7 +327,7 @@ static int retry_fences(Job *j, void *data, struct storaged_error *err)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (job_fence_node_task(j, FENCE_NODE_AGAIN, nodes.items[i], &why) < 0)
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
         }
         return r;
 }
@@ -578,7 +580,7 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (job_record_write(j, &fence_node_record_kind, c->node, record, NULL, &why) < 0)
-                        return error_set(err, why.code, "%s", why.text);
+                        return error_quote(err, why.code, &why, "%s", why.text);
         }
         f->is_recorded = may_write && fencing_state->is_cluster;
         if (r < 0)
@@ -606,7 +608,7 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
                 background_task_schedule(c, &keys_background_task, 0);
         /* The watchdog must not depend on that list. */
         r = TRY(update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err));
-        return published < 0 ? error_set(err, published, "%s", why.text) : r;
+        return published < 0 ? error_quote(err, published, &why, "%s", why.text) : r;
 }
 
 /* --- fencing lost nodes automatically */

@@ -25,6 +25,7 @@
 #include "modules/guest/places.h"
 #include "modules/libvirt/pull-backup.h"
 #include "wire/backup-name.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 typedef struct Backup {
@@ -84,14 +85,14 @@ static int find_guest(Job *j, Backup *b, struct storaged_error *err)
                                &b->guests, err));
         b->guest = inventory_find_named(&b->guests, name);
         if (!b->guest)
-                return error_set(err, -ENOENT,
-                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
-                                 job_get_core(j)->node, name);
+                return error_set_about(err, -ENOENT, ABOUT(.guest = name),
+                                       MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
+                                       job_get_core(j)->node, name);
         if (b->guest->owner != GUEST_LIBVIRT)
-                return error_set(err, -EOPNOTSUPP,
-                                 MSG(GUEST_NOT_BELONG_LIBVIRT,
-                                     "guest %s does not belong to libvirt: use the tools of its own manager"),
-                                 b->guest->id);
+                return error_set_about(err, -EOPNOTSUPP, ABOUT(.guest = b->guest->id),
+                                       MSG(GUEST_NOT_BELONG_LIBVIRT,
+                                           "guest %s does not belong to libvirt: use the tools of its own manager"),
+                                       b->guest->id);
         return 0;
 }
 
@@ -107,8 +108,8 @@ static int describe(Job *j, const Backup *b, json_object **ret, struct storaged_
 
 static int fail_changed(const Backup *b, struct storaged_error *err)
 {
-        return error_set(
-                err, -EAGAIN,
+        return error_set_about(
+                err, -EAGAIN, ABOUT(.guest = b->guest->id),
                 MSG(GUEST_CHANGED_AT_BACKUP, "guest %s was started, stopped or given other disks just now: try again"),
                 b->guest->id);
 }
@@ -343,9 +344,10 @@ static bool has_lost_guest(const Core *c, const Backup *b)
 
 static int fail_yielded(const Backup *b, struct storaged_error *err)
 {
-        return error_set(err, -EAGAIN,
-                         MSG(BACKUP_GAVE_WAY, "the backup has given way to a start, stop or migration of guest %s"),
-                         b->guest->id);
+        return error_set_about(
+                err, -EAGAIN, ABOUT(.guest = b->guest->id),
+                MSG(BACKUP_GAVE_WAY, "the backup has given way to a start, stop or migration of guest %s"),
+                b->guest->id);
 }
 
 int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct storaged_error *err)

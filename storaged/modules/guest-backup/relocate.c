@@ -17,6 +17,7 @@
 #include "modules/guest-backup/calls.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/verify.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/guest.h"
 
@@ -187,8 +188,8 @@ static int fail_wrong_copy(Job *j, const Relocation *x, const ManifestDisk *disk
         const struct storaged_error why = *err;
 
         TRY(job_stored_backup_verify_layers(j, x->move->from, disk, x->move->limit, err));
-        return error_set(err, -EIO, MSG(BACKUP_COPY_IS_WRONG, "the copy is wrong: %s: check storage '%s'"), why.text,
-                         x->move->move->storage);
+        return error_quote(err, -EIO, &why, MSG(BACKUP_COPY_IS_WRONG, "the copy is wrong: %s: check storage '%s'"),
+                           why.text, x->move->move->storage);
 }
 
 static int copy_disk_file(Job *j, Relocation *x, const ManifestDisk *disk, size_t index, struct storaged_error *err)

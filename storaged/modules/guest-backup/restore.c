@@ -29,6 +29,7 @@
 #include "modules/move/file.h"
 #include "modules/move/name.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 
@@ -145,16 +146,17 @@ static int check_no_such_guest(Job *j, const Restore *x, struct storaged_error *
         if (!found)
                 found = inventory_find_named(&guests, x->name);
         if (found)
-                return error_set(err, -EEXIST,
-                                 MSG(RESTORED_GUEST_EXISTS,
-                                     "guest %s exists on node '%s': restore the backup under a new name, with --name"),
-                                 found->id, found->node ?: job_get_core(j)->node);
+                return error_set_about(
+                        err, -EEXIST, ABOUT(.guest = found->id),
+                        MSG(RESTORED_GUEST_EXISTS,
+                            "guest %s exists on node '%s': restore the backup under a new name, with --name"),
+                        found->id, found->node ?: job_get_core(j)->node);
         TRY(job_list_ha_domains(j, &managed, err));
         if (strlist_has(&managed, x->uuid))
-                return error_set(err, -EEXIST,
-                                 MSG(RESTORED_GUEST_UNDER_HA,
-                                     "guest %s is still under HA: run `ha-manager remove` first, or give --name"),
-                                 x->name);
+                return error_set_about(err, -EEXIST, ABOUT(.guest = x->name),
+                                       MSG(RESTORED_GUEST_UNDER_HA,
+                                           "guest %s is still under HA: run `ha-manager remove` first, or give --name"),
+                                       x->name);
         return 0;
 }
 
@@ -370,7 +372,7 @@ static int restore_disk(Job *j, const Restore *x, const ManifestDisk *disk, cons
         /* If the data was wrong or unreadable, find out whether the backup is to blame. */
         if ((r == -EBADMSG || r == -EIO) &&
             job_stored_backup_verify_disk(j, x->spec->volid, disk, x->limit, &why) == -EBADMSG)
-                return error_set(err, why.code, "%s", why.text);
+                return error_quote(err, why.code, &why, "%s", why.text);
         TRY(r);
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_empty_object(), &place, err));
         JSON_SET(json_get(x->targets, disk->slot), J_COPY("path", place));

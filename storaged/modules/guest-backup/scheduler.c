@@ -16,6 +16,7 @@
 #include "modules/guest-backup/module-state.h"
 #include "modules/migration/migration.h"
 #include "wire/backup-name.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -122,7 +123,7 @@ static int run_and_note(Job *j, void *attempt, json_object **ret, struct storage
         if (r >= 0 || *ret)
                 a->result.code = 0;
         else
-                (void) error_set(&a->result, r, "%s", err->text);
+                (void) error_quote(&a->result, r, err, "%s", err->text);
         return r;
 }
 

@@ -13,6 +13,7 @@
 #include "modules/guest-domain/chain.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest-domain/outdated.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 
@@ -46,15 +47,16 @@ static int fail_runs_elsewhere(Job *j, const Guest *g, const char *node, struct 
         strlist_append(&defining, node);
         TRY(job_keep_nodes_that_define(j, g->uuid, &defining, err));
         if (defining.n > 0) /* that node's scheduler backs the guest up, so this is no reason for an alarm yet */
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_RUNS_ON_ITS_OTHER_NODE, "guest %s runs on node '%s': back it up there"),
-                                 g->id, node);
-        return error_set(err, -ENOTUNIQ,
-                         MSG(GUEST_RUNS_WHERE_NOT_DEFINED,
-                             "guest %s runs on node '%s', but is defined on '%s': where it runs, give the output of "
-                             "`virsh dumpxml --migratable --security-info` to `virsh define`, and then undefine it on "
-                             "the other node"),
-                         g->id, node, job_get_core(j)->node);
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = g->id, .node = node),
+                        MSG(GUEST_RUNS_ON_ITS_OTHER_NODE, "guest %s runs on node '%s': back it up there"), g->id, node);
+        return error_set_about(
+                err, -ENOTUNIQ, ABOUT(.guest = g->id, .node = node),
+                MSG(GUEST_RUNS_WHERE_NOT_DEFINED,
+                    "guest %s runs on node '%s', but is defined on '%s': where it runs, give the output of "
+                    "`virsh dumpxml --migratable --security-info` to `virsh define`, and then undefine it on "
+                    "the other node"),
+                g->id, node, job_get_core(j)->node);
 }
 
 /* Asks the other members for their guests with this UUID. The answer of a member that fails has its error. */
@@ -99,8 +101,8 @@ static int check_runs_nowhere(Job *j, const Guest *g, json_object *disks, struct
                         return fail_runs_elsewhere(j, g, answer->node, err);
         }
         if (failed && has_local_disk(job_get_core(j), disks))
-                return error_set(
-                        err, -EHOSTDOWN,
+                return error_set_about(
+                        err, -EHOSTDOWN, ABOUT(.guest = g->id, .node = failed->node),
                         MSG(GUEST_MAY_RUN_ON_SILENT_NODE,
                             "guest %s may run on node '%s', which can't be asked (%s), so its local disks may be "
                             "outdated: bring that node back, or start the guest, also with `virsh start --paused`"),
@@ -119,11 +121,11 @@ static int check_only_copy(Job *j, const Guest *g, json_object *disks, struct st
         TRY(job_add_members_domains(j, false, &others, err));
         twin = inventory_find_named(&others, g->uuid);
         if (twin)
-                return error_set(err, -ENOTUNIQ,
-                                 MSG(GUEST_ALSO_DEFINED_LOCAL_DISKS,
-                                     "guest %s is also defined on node '%s', so its local disks may be outdated: "
-                                     "undefine it on one of the nodes"),
-                                 g->id, twin->node);
+                return error_set_about(err, -ENOTUNIQ, ABOUT(.guest = g->id, .node = twin->node),
+                                       MSG(GUEST_ALSO_DEFINED_LOCAL_DISKS,
+                                           "guest %s is also defined on node '%s', so its local disks may be outdated: "
+                                           "undefine it on one of the nodes"),
+                                       g->id, twin->node);
         return 0;
 }
 
@@ -166,10 +168,11 @@ static int check_unused_here(Job *j, json_object *disks, struct storaged_error *
                         const DiskRef *ref = volid ? guest_find_disk_ref(user, volid) : NULL;
 
                         if (ref && disk_ref_is_in_use(user, ref) && !ref->is_readonly)
-                                return error_set(err, -EBUSY,
-                                                 MSG(VOLUME_OF_RUNNING_GUEST,
-                                                     "the running guest %s has the volume '%s': back up that guest"),
-                                                 user->id, volid);
+                                return error_set_about(
+                                        err, -EBUSY, ABOUT(.guest = user->id, .volume = volid),
+                                        MSG(VOLUME_OF_RUNNING_GUEST,
+                                            "the running guest %s has the volume '%s': back up that guest"),
+                                        user->id, volid);
                 }
         }
         return 0;
@@ -232,6 +235,7 @@ int job_stopped_unlock_disks(Job *j, const Guest *g, DiskLocks *locks, struct st
         disk_locks_deinit(locks);
         TRY(domain_read_pid(job_get_core(j), g->name, &pid, err));
         if (pid > 0)
-                return error_set(err, -ESTALE, "guest %s: " MSG(HAS_JUST_STARTED, "it has just been started"), g->id);
+                return error_set_about(err, -ESTALE, ABOUT(.guest = g->id),
+                                       "guest %s: " MSG(HAS_JUST_STARTED, "it has just been started"), g->id);
         return 0;
 }

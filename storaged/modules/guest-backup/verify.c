@@ -4,6 +4,7 @@
 #include "base/try.h"
 #include "modules/guest-backup/calls.h"
 #include "wire/backup-name.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -52,7 +53,7 @@ static int report_damage(Job *j, const char *volid, struct storaged_error *err)
         const struct storaged_error why = *err;
 
         set_mark(j, volid, "damaged", true, NULL);
-        return error_set(err, -EBADMSG, MSG(BACKUP_IS_DAMAGED, "the backup is damaged: %s"), why.text);
+        return error_quote(err, -EBADMSG, &why, MSG(BACKUP_IS_DAMAGED, "the backup is damaged: %s"), why.text);
 }
 
 int job_stored_backup_read(Job *j, const char *volid, StoredBackup *ret, struct storaged_error *err)

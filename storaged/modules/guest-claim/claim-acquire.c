@@ -23,6 +23,7 @@
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
 #include "core/volume/lock.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -348,7 +349,8 @@ static int check_lost_partner(Job *j, const Claim *c, const char *node, struct s
 
         if (job_proof_require(j, &(ProofQuestion) { node, c->storage, .volid = c->volid }, &why) >= 0)
                 return 0;
-        return error_set(err, -EBUSY, "volume '%s' is part of an interrupted migration: %.700s", c->volid, why.text);
+        return error_quote(err, -EBUSY, &why, "volume '%s' is part of an interrupted migration: %.700s", c->volid,
+                           why.text);
 }
 
 int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err)

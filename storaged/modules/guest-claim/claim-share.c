@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/volume/shared-disk.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -48,11 +49,11 @@ static int find_user(const Claim *c, const Inventory *guests, const char **ret, 
                 const Guest *other = str_eq(node, first->node) ? NULL : inventory_find_user(guests, c->volid, node);
 
                 if (other)
-                        return error_set(err, -EBUSY,
-                                         MSG(VOLUME_USED_GUEST_NODE_STOP,
-                                             "volume '%s' is used by guest %s on node '%s' and by "
-                                             "guest %s on node '%s': stop one of them first"),
-                                         c->volid, first->id, first->node, other->id, other->node);
+                        return error_set_about(
+                                err, -EBUSY, ABOUT(.volume = c->volid, .guest = first->id, .node = first->node),
+                                MSG(VOLUME_USED_GUEST_NODE_STOP, "volume '%s' is used by guest %s on node '%s' and by "
+                                                                 "guest %s on node '%s': stop one of them first"),
+                                c->volid, first->id, first->node, other->id, other->node);
         }
         *ret = first ? first->node : NULL;
         return 0;

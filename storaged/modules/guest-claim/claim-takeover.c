@@ -26,6 +26,7 @@
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
 #include "wire/command-name.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define START_BLOCKED_ALARM "start-blocked"
@@ -95,18 +96,20 @@ static int refuse(const Obstacle *o, struct storaged_error *err)
         const char *volid = command_name_argument(o->volid, "VOLUME");
 
         if (o->mover == MOVER_NOBODY)
-                return error_set(err, -EBUSY,
-                                 MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE,
-                                     "guest %s can't have volume '%s', because a guest on the lost node '%s' has it, "
-                                     "too, and may still be running: run `pvesm fence %s`, or power that node off and "
-                                     "run `pvesm activate %s --force`"),
-                                 o->guest->id, o->volid, o->holder, o->holder, volid);
-        return error_set(err, -EBUSY,
-                         MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE_WRITE,
-                             "guest %s can't have volume '%s', because the lost node '%s' may still write to it; no "
-                             "watchdog is known to have reset that node: run `pvesm fence %s`, or power it off and run "
-                             "`pvesm activate %s --force`"),
-                         o->guest->id, o->volid, o->holder, o->holder, volid);
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = o->guest->id, .volume = o->volid, .node = o->holder),
+                        MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE,
+                            "guest %s can't have volume '%s', because a guest on the lost node '%s' has it, "
+                            "too, and may still be running: run `pvesm fence %s`, or power that node off and "
+                            "run `pvesm activate %s --force`"),
+                        o->guest->id, o->volid, o->holder, o->holder, volid);
+        return error_set_about(
+                err, -EBUSY, ABOUT(.guest = o->guest->id, .volume = o->volid, .node = o->holder),
+                MSG(CANNOT_VOLUME_BECAUSE_LOST_NODE_WRITE,
+                    "guest %s can't have volume '%s', because the lost node '%s' may still write to it; no "
+                    "watchdog is known to have reset that node: run `pvesm fence %s`, or power it off and run "
+                    "`pvesm activate %s --force`"),
+                o->guest->id, o->volid, o->holder, o->holder, volid);
 }
 
 /* --- getting a proof for a guest's start */
@@ -145,11 +148,12 @@ static int fence_holder(Job *j, const Obstacle *o, struct storaged_error *err)
         r = MODULE_CALL(fence_for_recovery, -EOPNOTSUPP, j, o->holder, &storages, &why);
         if (r >= 0 || r == -ECANCELED)
                 return job_check_stop(j, err);
-        return error_set(err, -EBUSY,
-                         MSG(CANNOT_VOLUME_BECAUSE_NODE,
-                             "guest %s can't have volume '%s', because node '%s' had no armed watchdog and can't be "
-                             "fenced (%.400s): power it off, and run `pvesm activate %s --force`"),
-                         o->guest->id, o->volid, o->holder, why.text, command_name_argument(o->volid, "VOLUME"));
+        return error_set_about(
+                err, -EBUSY, ABOUT(.guest = o->guest->id, .volume = o->volid, .node = o->holder),
+                MSG(CANNOT_VOLUME_BECAUSE_NODE,
+                    "guest %s can't have volume '%s', because node '%s' had no armed watchdog and can't be "
+                    "fenced (%.400s): power it off, and run `pvesm activate %s --force`"),
+                o->guest->id, o->volid, o->holder, why.text, command_name_argument(o->volid, "VOLUME"));
 }
 
 static bool is_being_fenced(Job *j, const char *node)

@@ -14,6 +14,7 @@
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/lock.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define LOCK_WAIT_MIN_USEC (5 * USEC_PER_SEC)
@@ -65,13 +66,13 @@ int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const 
         int r = job_node_call(j, &call, NULL, &why);
 
         if (r == -EIO) /* the node has refused */
-                return error_set(err, -EBUSY, "%s", why.text);
+                return error_quote(err, -EBUSY, &why, "%s", why.text);
         if (r == -ECANCELED || r == -ENOMEM)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (r < 0)
-                return error_set(err, -EHOSTDOWN,
-                                 "volume '%s': " MSG(CANNOT_ASK_NODE, "can't ask node '%s' for it: %s"), c->volid, node,
-                                 why.text);
+                return error_quote(err, -EHOSTDOWN, &why,
+                                   "volume '%s': " MSG(CANNOT_ASK_NODE, "can't ask node '%s' for it: %s"), c->volid,
+                                   node, why.text);
         return 0;
 }
 

@@ -27,6 +27,7 @@
 #include "modules/guest-claim/split-cluster.h"
 #include "modules/guest-domain/switch.h"
 #include "modules/guest/unlisted.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -85,16 +86,18 @@ static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRe
         if (access_require_guest(job_get_core(j), g->request->user, guest, err) < 0)
                 return -EACCES;
         if (!str_eq(guest->node, job_get_core(j)->node))
-                return error_set(err, -EBUSY,
-                                 MSG(VOLUME_NEEDED_GUEST_RUN,
-                                     "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so "
-                                     "that its configuration changes with the volume"),
-                                 g->volid, guest->id, n->slot, guest->node);
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.volume = g->volid, .guest = guest->id, .node = guest->node),
+                        MSG(VOLUME_NEEDED_GUEST_RUN,
+                            "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so "
+                            "that its configuration changes with the volume"),
+                        g->volid, guest->id, n->slot, guest->node);
         if (guest->lock)
-                return error_set(err, -EBUSY,
-                                 MSG(VOLUME_NEEDED_GUEST, "volume '%s' is needed by guest %s (%s) on node %s: the "
-                                                          "guest is locked (%s); try again when that has ended"),
-                                 g->volid, guest->id, n->slot, guest->node, guest->lock);
+                return error_set_about(err, -EBUSY, ABOUT(.volume = g->volid, .guest = guest->id, .node = guest->node),
+                                       MSG(VOLUME_NEEDED_GUEST,
+                                           "volume '%s' is needed by guest %s (%s) on node %s: the "
+                                           "guest is locked (%s); try again when that has ended"),
+                                       g->volid, guest->id, n->slot, guest->node, guest->lock);
         r = guest->vmid > 0 ? job_guest_lock(j, guest, &fd, err) : 0;
         if (fd >= 0)
                 VEC_APPEND(&g->locks, fd);
@@ -423,8 +426,8 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
                 bool is_open_backing = open && open->is_attached && n && n->role == DISK_REF_BACKING;
 
                 if (r >= 0 && g->request->is_disk && is_open_backing)
-                        return error_set(
-                                err, -EBUSY,
+                        return error_set_about(
+                                err, -EBUSY, ABOUT(.guest = guest->id, .node = guest->node, .volume = g->volid),
                                 MSG(GUEST_NODE_RUNS_OVERLAY_VOLUME,
                                     "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first"),
                                 guest->id, guest->node, g->volid);
@@ -589,11 +592,11 @@ static int update_names(Job *j, GuestCheck *check, json_object *result, struct s
                 if (r >= 0)
                         r = job_guest_switch_locked(j, guest, &pair, 1, &why);
                 if (r < 0)
-                        return error_set(err, r,
-                                         MSG(NOW_BUT_GUEST_STILL_OLD_NAME,
-                                             "volume '%s' is now '%s', but guest %s still has the "
-                                             "old name: change its configuration by hand (%s)"),
-                                         pair.from, pair.to, guest->id, why.text);
+                        return error_set_about(err, r, ABOUT(.guest = guest->id),
+                                               MSG(NOW_BUT_GUEST_STILL_OLD_NAME,
+                                                   "volume '%s' is now '%s', but guest %s still has the "
+                                                   "old name: change its configuration by hand (%s)"),
+                                               pair.from, pair.to, guest->id, why.text);
                 line = xasprintf(
                         volume_job_is(g->request, VOLUME_TEMPLATE)
                                 ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"

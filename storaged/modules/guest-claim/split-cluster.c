@@ -11,6 +11,7 @@
 #include "core/storage/storage-aliases.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/lone-side.h"
+#include "wire/error-objects.h"
 
 static bool may_be_split(const Core *c)
 {
@@ -154,12 +155,12 @@ static int check_their_guests(Job *j, const StrList *missing, const char *storag
         complete_ids(&guests, &ids);
         INVENTORY_EACH (g, &guests)
                 if (strlist_has(&old_nodes, g->node) && writes_at_start(g, volid) && !is_left_to_this_node(c, &ours, g))
-                        return error_set(err, -EBUSY,
-                                         MSG(VOLUME_DISK_GUEST_NODE,
-                                             "volume '%s' is a disk of guest %s on node '%s', which may "
-                                             "be running with a quorum of its own: make sure that the "
-                                             "missing nodes are off, then run `pvecm expected %u`"),
-                                         volid, g->id, g->node, (unsigned) membership_count_votes(c->members, true));
+                        return error_set_about(
+                                err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                                MSG(VOLUME_DISK_GUEST_NODE, "volume '%s' is a disk of guest %s on node '%s', which may "
+                                                            "be running with a quorum of its own: make sure that the "
+                                                            "missing nodes are off, then run `pvecm expected %u`"),
+                                volid, g->id, g->node, (unsigned) membership_count_votes(c->members, true));
         return 0;
 }
 

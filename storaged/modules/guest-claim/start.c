@@ -13,6 +13,7 @@
 #include "modules/guest-domain/portable.h"
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -50,11 +51,11 @@ static int check_pool_start(Job *j, json_object *disk, struct storaged_error *er
         TRY(volid_split(volid, storage, &volname, err));
         if (MODULE_HOOK(check_group_activation)(j, storage, &why) >= 0)
                 return 0;
-        return error_set(err, -ENODEV,
-                         MSG(LIBVIRT_POOL_STOPPED,
-                             "libvirt's pool '%s' is stopped: give disk %s type='block' and <source "
-                             "dev='%s'/> with `virsh edit`. Starting the pool is not safe: %s"),
-                         pool, json_get_string(disk, "slot"), json_get_string(disk, "path"), why.text);
+        return error_quote(err, -ENODEV, &why,
+                           MSG(LIBVIRT_POOL_STOPPED,
+                               "libvirt's pool '%s' is stopped: give disk %s type='block' and <source "
+                               "dev='%s'/> with `virsh edit`. Starting the pool is not safe: %s"),
+                           pool, json_get_string(disk, "slot"), json_get_string(disk, "path"), why.text);
 }
 
 /* Adds the stopped pools of logical volumes to the keys of `to_start`. Fails if one is needed, but can't be started. */

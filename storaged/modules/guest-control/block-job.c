@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/try.h"
 #include "modules/guest/places.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/json.h"
@@ -71,10 +72,10 @@ int job_block_job_linger(Job *j, const BlockJob *b, uint64_t begun_usec, struct 
         uint64_t usec = now_usec() - begun_usec;
 
         if (usec > PATIENCE_USEC)
-                return error_set(err, -ETIMEDOUT,
-                                 "guest %s: " MSG(BLOCK_JOB_DISK_HANGS,
-                                                  "the block job on its disk %s hangs: check the storages"),
-                                 b->guest->id, b->disk);
+                return error_set_about(err, -ETIMEDOUT, ABOUT(.guest = b->guest->id),
+                                       "guest %s: " MSG(BLOCK_JOB_DISK_HANGS,
+                                                        "the block job on its disk %s hangs: check the storages"),
+                                       b->guest->id, b->disk);
         return job_sleep(j, USEC_PER_MSEC + usec / 32, err);
 }
 

@@ -34,6 +34,7 @@
 #include "modules/guest-control/policy.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha-state/gate.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -222,9 +223,9 @@ static int check_failed_disk(Job *j, Round *round, const Guest *g, const DiskRef
         const bool may_be_array = lacks_space && is_on_luns(job_get_core(j), storage);
 
         if (r < 0 && (r != -ENOSPC || !may_be_array))
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (!round->grown && lacks_space && check_device_size(j, g, disk, err) < 0)
-                return r < 0 ? error_set(err, r, "%s", why.text) : err->code;
+                return r < 0 ? error_quote(err, r, &why, "%s", why.text) : err->code;
         if (may_be_array)
                 pauses_suspect_array(job_get_core(j), g, disk);
         return 0;

@@ -21,6 +21,7 @@
 #include "modules/guest/in-use.h"
 #include "modules/libvirt/new-disk.h"
 #include "modules/move/file.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -340,11 +341,12 @@ static int check_replaceable(const DiskEdit *e, const DiskRef *disk, struct stor
         const char *pinned = e->guest->pinned ?: disk->pinned;
 
         if (e->guest->is_running)
-                return error_set(err, -EBUSY,
-                                 MSG(STOP_GUEST_TO_REPLACE_DISK, "guest %s runs: stop it to replace a disk"),
-                                 e->guest->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = e->guest->id),
+                                       MSG(STOP_GUEST_TO_REPLACE_DISK, "guest %s runs: stop it to replace a disk"),
+                                       e->guest->id);
         if (pinned)
-                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), e->guest->id, pinned);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = e->guest->id), MSG(ON_GUEST, "guest %s: %s"),
+                                       e->guest->id, pinned);
         return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "modules/guest-domain/portable.h"
 #include "modules/libvirt/command.h"
 #include "modules/migration/migration.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 void disk_edit_deinit(DiskEdit *e)
@@ -44,15 +45,16 @@ int job_edit_begin(Job *j, const char *name, DiskEdit *ret, struct storaged_erro
         TRY(job_domain_lock_disks(j, ret->guest, &ret->lock, err));
         TRY(job_edit_refresh(j, ret, err));
         if (migration_get_role(job_get_core(j), ret->guest->name) != MIGRATION_NONE)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = ret->guest->id),
                         MSG(DISKS_OF_MIGRATING_GUEST, "guest %s is being migrated: change its disks afterwards"),
                         ret->guest->id);
         /* The saved memory would bring the old disks back, whatever the definition says. */
         if (domain_has_managed_save(job_get_core(j), ret->guest->name))
-                return error_set(err, -EBUSY,
-                                 MSG(DISKS_OF_SAVED_GUEST, "guest %s has saved memory: start it to change its disks"),
-                                 ret->guest->id);
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = ret->guest->id),
+                        MSG(DISKS_OF_SAVED_GUEST, "guest %s has saved memory: start it to change its disks"),
+                        ret->guest->id);
         return 0;
 }
 
@@ -76,9 +78,9 @@ const DiskRef *edit_find_disk(const DiskEdit *e, const char *name, struct storag
                 found = disk;
         }
         if (!found)
-                (void) error_set(err, -ENOENT,
-                                 MSG(GUEST_HAS_NO_SUCH_DISK, "guest %s has no disk '%s': see `pvesm guest show`"),
-                                 e->guest->id, name);
+                (void) error_set_about(err, -ENOENT, ABOUT(.guest = e->guest->id),
+                                       MSG(GUEST_HAS_NO_SUCH_DISK, "guest %s has no disk '%s': see `pvesm guest show`"),
+                                       e->guest->id, name);
         return found;
 }
 

@@ -14,6 +14,7 @@
 #include "modules/guest-domain/identity.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/volumes.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -69,10 +70,10 @@ static int unplug(Job *j, DiskEdit *e, const Removal *x, unsigned timeout_s, str
         const uint64_t end_usec = now_usec() + timeout_s * USEC_PER_SEC;
 
         if (!str_eq(e->guest->state, "running"))
-                return error_set(err, -EBUSY,
-                                 MSG(PAUSED_GUEST_KEEPS_DISK,
-                                     "guest %s is paused, and can't give a disk up: resume or stop it first"),
-                                 e->guest->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = e->guest->id),
+                                       MSG(PAUSED_GUEST_KEEPS_DISK,
+                                           "guest %s is paused, and can't give a disk up: resume or stop it first"),
+                                       e->guest->id);
         TRY(job_edit_call(j, e, "plug-detach", JSON_OBJECT(J_STRING("disk", x->slot), J_BOOLEAN("running", true)), NULL,
                           err));
         for (;;) {
@@ -80,11 +81,12 @@ static int unplug(Job *j, DiskEdit *e, const Removal *x, unsigned timeout_s, str
                 if (!is_attached(e, x))
                         return 0;
                 if (now_usec() >= end_usec)
-                        return error_set(err, -ETIMEDOUT,
-                                         MSG(GUEST_KEEPS_DISK,
-                                             "guest %s has not given disk %s up, but may still do so: unmount the "
-                                             "disk in the guest or stop the guest, and repeat the command"),
-                                         e->guest->id, x->slot);
+                        return error_set_about(
+                                err, -ETIMEDOUT, ABOUT(.guest = e->guest->id),
+                                MSG(GUEST_KEEPS_DISK,
+                                    "guest %s has not given disk %s up, but may still do so: unmount the "
+                                    "disk in the guest or stop the guest, and repeat the command"),
+                                e->guest->id, x->slot);
                 TRY(job_sleep(j, POLL_USEC, err));
         }
 }
@@ -106,10 +108,10 @@ static int detach(Job *j, DiskEdit *e, const Removal *x, unsigned timeout_s, str
         TRY(job_edit_call(j, e, "plug-detach", JSON_OBJECT(J_STRING("disk", disk->slot)), NULL, err));
         TRY(job_edit_refresh(j, e, err));
         if (find_disk(e, x))
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_STILL_HAS_DISK,
-                                     "guest %s has started meanwhile, or has disk %s twice: repeat the command"),
-                                 e->guest->id, x->slot);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = e->guest->id),
+                                       MSG(GUEST_STILL_HAS_DISK,
+                                           "guest %s has started meanwhile, or has disk %s twice: repeat the command"),
+                                       e->guest->id, x->slot);
         return 0;
 }
 
@@ -119,8 +121,9 @@ static int free_volume(Job *j, const char *volid, struct storaged_error *err)
         int r = job_edit_free(j, volid, &why);
 
         if (r < 0)
-                return error_set(err, r, MSG(DETACHED_VOLUME_STAYS, "the disk is detached, but its volume stays: %s"),
-                                 why.text);
+                return error_quote(err, r, &why,
+                                   MSG(DETACHED_VOLUME_STAYS, "the disk is detached, but its volume stays: %s"),
+                                   why.text);
         return 0;
 }
 
@@ -134,8 +137,8 @@ static int check_unmounted(Job *j, const DiskEdit *e, const char *slot, struct s
         char shown[128];
         if (!point)
                 return 0;
-        return error_set(
-                err, -EBUSY,
+        return error_set_about(
+                err, -EBUSY, ABOUT(.guest = e->guest->id),
                 MSG(DISK_IS_MOUNTED_IN_GUEST, "guest %s has disk %s mounted on %s: unmount it there, or give --force"),
                 e->guest->id, slot, str_show(point, strlen(point), shown, sizeof(shown)));
 }
@@ -148,8 +151,8 @@ static int check_disk(Job *j, const DiskEdit *e, const DiskRef *disk, const Remo
 
         TRY(job_edit_call(j, e, "plug-role", JSON_OBJECT(J_STRING("disk", disk->slot)), &role, err));
         if (disk->is_attached && !json_get_bool(role, "hot-plug", true))
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = e->guest->id),
                         MSG(BUS_HAS_NO_HOT_PLUG, "disk %s is on %s, which has no hot plug: stop guest %s first"),
                         disk->slot, json_get_string(role, "bus"), e->guest->id);
         if (disk->is_attached && !spec->is_forced && str_eq(e->guest->state, "running"))

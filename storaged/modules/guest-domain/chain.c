@@ -6,6 +6,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/places.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -130,10 +131,11 @@ int job_disk_chain_read(Job *j, const Guest *g, const char *slot, DiskChain *ret
                 TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_empty_object(), &volume, err));
         const enum chain_origin origin = chain_judge(chain, volume);
         if (origin == CHAIN_CONFLICT)
-                return error_set(err, -EINVAL,
-                                 MSG(BACKING_STORE_HIDES_SNAPSHOTS, "guest %s: the <backingStore> of disk %s does not "
-                                                                    "match its snapshots: remove that element"),
-                                 g->id, slot);
+                return error_set_about(err, -EINVAL, ABOUT(.guest = g->id),
+                                       MSG(BACKING_STORE_HIDES_SNAPSHOTS,
+                                           "guest %s: the <backingStore> of disk %s does not "
+                                           "match its snapshots: remove that element"),
+                                       g->id, slot);
         *ret = (DiskChain) { origin, lists_backing(json_get(chain, "layers")), make_qemu_name(chain, origin) };
         return 0;
 }

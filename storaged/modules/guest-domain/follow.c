@@ -31,6 +31,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest-domain/publish-running.h"
 #include "modules/guest/volumes.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -230,7 +231,8 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
                 if (v->lease == DISK_REF_LEASE_TAKE &&
                     (saved_note_change(job_get_core(j), v->volid, g.uuid, &why) < 0 ||
                      reconcile_volume(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0))
-                        r = error_set(err, why.code, MSG(ON_GUEST, "guest %s: %s"), f->name, why.text);
+                        r = error_set_about(err, why.code, ABOUT(.guest = f->name), MSG(ON_GUEST, "guest %s: %s"),
+                                            f->name, why.text);
         set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
         /* on_status() has missed the disk if it was plugged in while storaged was down, or had no quorum. */
         if (f->conflict || has_qcow2_name_as_raw(&g))
@@ -349,7 +351,7 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
                 int n = r == -ECANCELED ? 0 : follow_if_changed(j, f, &why);
 
                 if (n < 0)
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
                 else if (r == 0)
                         r = n;
         }

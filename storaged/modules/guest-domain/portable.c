@@ -27,6 +27,7 @@
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -72,7 +73,8 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
         TRY(job_guest_domain(j, &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
                              &answer, err));
         if (!answer)
-                return error_set(err, -ESRCH, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
+                return error_set_about(err, -ESRCH, ABOUT(.guest = name),
+                                       MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
         return complete(j, answer, ret, err);
 }
 
@@ -367,8 +369,8 @@ static int define_running(Job *j, const char *name, const char *copy, struct sto
         if (d.is_persistent)
                 return 0;
         if (domain_query(c, "run", name).mtime_ns != status_ns || is_switching)
-                return error_set(
-                        err, -EAGAIN,
+                return error_set_about(
+                        err, -EAGAIN, ABOUT(.guest = name),
                         MSG(GUEST_TRANSIENT_DEFINE_VIRSH, "guest %s is transient: define it with virsh define"), name);
         r = domain_xml_has_switched(copy, d.xml);
         return r < 0 ? error_oom(err) : job_domain_define(j, r > 0 ? d.xml : copy, err);
@@ -605,8 +607,8 @@ static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged
         profile.last.status_ns = domain_query(job_get_core(j), "run", name).mtime_ns;
         TRY(job_portable_read(j, name, &p, err));
         if (!p.domain.is_persistent)
-                return error_set(
-                        err, -ESRCH,
+                return error_set_about(
+                        err, -ESRCH, ABOUT(.guest = name),
                         MSG(GUEST_TRANSIENT_DEFINE_VIRSH, "guest %s is transient: define it with virsh define"), name);
         TRY(job_portable_make_media_optional(j, name, &p, err));
         TRY(record_load_text(paths, &ha_synced_record_kind, id, &agreed, err));

@@ -27,6 +27,7 @@
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -115,8 +116,8 @@ static int read_domain(Job *j, const char *name, Update *u, struct storaged_erro
         u->read_ns = clock_usec(CLOCK_REALTIME) * 1000;
         TRY(job_domain_call(j, "domain-read-all", name, NULL, &u->domain, err));
         if (!str_eq(json_get_string(u->domain, "uuid"), u->uuid))
-                return error_set(err, u->uuid[0] ? -EAGAIN : -ESRCH,
-                                 MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
+                return error_set_about(err, u->uuid[0] ? -EAGAIN : -ESRCH, ABOUT(.guest = name),
+                                       MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
         u->record = JSON_OBJECT(J_STRING("node", c->node), J_STRING("name", name),
                                 J_STRING("xml", json_get_string(u->domain, "xml")));
         JSON_SET(u->record, J_UINT("version", domain_record_kind.version));

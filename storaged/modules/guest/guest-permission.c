@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/inventory.h"
+#include "wire/error-objects.h"
 
 static int require(const Request *r, Privileges any, const char *id, const char *uuid, struct storaged_error *err)
 {
@@ -38,8 +39,9 @@ static int find_guest(Job *j, const char *name, bool is_local, Inventory *guests
                 TRY(job_inventory_of_online_nodes(j, name, guests, err));
         *ret = inventory_find_named(guests, name);
         if (!*ret)
-                return error_set(err, -ENOENT, "%s guest '%s': " MSG(SEE_GUEST_LIST, "see `pvesm guest list`"),
-                                 is_local ? "this node has no" : "no online node has a", name);
+                return error_set_about(err, -ENOENT, ABOUT(.guest = name),
+                                       "%s guest '%s': " MSG(SEE_GUEST_LIST, "see `pvesm guest list`"),
+                                       is_local ? "this node has no" : "no online node has a", name);
         return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "modules/guest/in-use.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/overlays.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
@@ -179,16 +180,17 @@ static int add_follower(const Guest *first, const Guest *g, const char *volid, j
         bool is_shared_file = only_reads(first, volid) && only_reads(g, volid);
 
         if (!is_shared_file || !str_eq(first->node, g->node))
-                return error_set(err, -EBUSY,
-                                 MSG(VOLUME_USED_GUEST_NODE,
-                                     "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s"),
-                                 volid, first->id, first->node, g->id, g->node,
-                                 is_shared_file ? MSG(COPY_CHANGE_CONFIGS,
-                                                      "copy it with `pvesm copy`, and change their configurations")
-                                                : MSG(REMOVE_ONE, "remove it from one of them"));
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.volume = volid, .guest = first->id, .node = first->node),
+                        MSG(VOLUME_USED_GUEST_NODE,
+                            "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s"),
+                        volid, first->id, first->node, g->id, g->node,
+                        is_shared_file
+                                ? MSG(COPY_CHANGE_CONFIGS, "copy it with `pvesm copy`, and change their configurations")
+                                : MSG(REMOVE_ONE, "remove it from one of them"));
         if (g->lock)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
                         MSG(VOLUME_ALSO_USED_GUEST, "volume '%s' is also used by guest %s, which is locked (%s)"),
                         volid, g->id, g->lock);
         json_array_append(json_ensure(use, "followers", json_array), make_use(g, volid));

@@ -10,6 +10,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/places.h"
+#include "wire/error-objects.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
@@ -60,12 +61,12 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
                         const char *volname = volid_is_on(n->volid, next->id) ? strchr(n->volid, ':') + 1 : NULL;
 
                         if (volname && is_left_behind(c, next, volname) && !is_missing(j, g, next->id, volname))
-                                return error_set(err, -EBUSY,
-                                                 MSG(GUEST_NEEDS_VOLUME,
-                                                     "guest %s needs volume '%s', which would not be found "
-                                                     "after this change: add another storage instead. If "
-                                                     "the data is already at the new place, use --force"),
-                                                 g->id, n->volid);
+                                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id, .volume = n->volid),
+                                                       MSG(GUEST_NEEDS_VOLUME,
+                                                           "guest %s needs volume '%s', which would not be found "
+                                                           "after this change: add another storage instead. If "
+                                                           "the data is already at the new place, use --force"),
+                                                       g->id, n->volid);
                 }
         return r;
 }
@@ -90,10 +91,10 @@ static bool is_activated_on_demand(const DiskRef *n, const char *storage)
 
 static int refuse_boot(const Guest *g, const char *volid, const char *remedy, struct storaged_error *err)
 {
-        return error_set(err, -EBUSY,
-                         MSG(NOTHING_ACTIVATE_VOLUME_GUEST,
-                             "nothing would activate volume '%s' for guest %s after a reboot: %s"),
-                         volid, g->id, remedy);
+        return error_set_about(err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
+                               MSG(NOTHING_ACTIVATE_VOLUME_GUEST,
+                                   "nothing would activate volume '%s' for guest %s after a reboot: %s"),
+                               volid, g->id, remedy);
 }
 
 static int check_configured_paths(Job *j, const char *storage, struct storaged_error *err)

@@ -11,6 +11,7 @@
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
 #include "modules/guest/overlays.h"
+#include "wire/error-objects.h"
 #include "wire/volname.h"
 
 #define SLOT_MAX 160
@@ -32,34 +33,37 @@ int in_use_refuse_configured(const Guest *g, const DiskRef *n, const char *volid
 {
         char slot[SLOT_MAX];
 
-        return error_set(err, -EBUSY,
-                         PUBLIC_MSG(VOLUME_CONFIGURED, "volume '%s' is %s of guest %s: remove it from the guest first",
-                                    volume, text, value),
-                         volid, describe_slot(n, slot), g->id);
+        return error_set_about(err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
+                               PUBLIC_MSG(VOLUME_CONFIGURED,
+                                          "volume '%s' is %s of guest %s: remove it from the guest first", volume, text,
+                                          value),
+                               volid, describe_slot(n, slot), g->id);
 }
 
 int in_use_refuse_unforced(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
         char slot[SLOT_MAX];
 
-        return error_set(err, -EBUSY,
-                         PUBLIC_MSG(VOLUME_NAMED_NEEDS_FORCE,
-                                    "volume '%s' is %s of guest %s on node %s: remove it from the guest first, or "
-                                    "destroy it anyway with --force",
-                                    volume, text, value, node),
-                         volid, describe_slot(n, slot), g->id, g->node);
+        return error_set_about(
+                err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                PUBLIC_MSG(VOLUME_NAMED_NEEDS_FORCE,
+                           "volume '%s' is %s of guest %s on node %s: remove it from the guest first, or "
+                           "destroy it anyway with --force",
+                           volume, text, value, node),
+                volid, describe_slot(n, slot), g->id, g->node);
 }
 
 int in_use_refuse_written(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
         char slot[SLOT_MAX];
 
-        return error_set(err, -EBUSY,
-                         PUBLIC_MSG(SOURCE_IS_WRITTEN,
-                                    "volume '%s' can't be copied while guest %s (%s) on node %s may write to it: stop "
-                                    "the guest, or take a snapshot and name it with --snapshot",
-                                    volume, value, text, node),
-                         volid, g->id, describe_slot(n, slot), g->node);
+        return error_set_about(
+                err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                PUBLIC_MSG(SOURCE_IS_WRITTEN,
+                           "volume '%s' can't be copied while guest %s (%s) on node %s may write to it: stop "
+                           "the guest, or take a snapshot and name it with --snapshot",
+                           volume, value, text, node),
+                volid, g->id, describe_slot(n, slot), g->node);
 }
 
 static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const char *volid,
@@ -68,25 +72,28 @@ static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const
         char slot[SLOT_MAX];
 
         if (g->is_unasked && g->owner == GUEST_LIBVIRT)
-                (void) error_set(err, -EBUSY,
-                                 MSG(VOLUME_BELONGS_GUEST, "volume '%s' belongs to guest %s (%s), whose node is down: "
-                                                           "bring node %s back, or remove it from the cluster"),
-                                 volid, g->id, describe_slot(n, slot), g->node);
+                (void) error_set_about(err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                                       MSG(VOLUME_BELONGS_GUEST,
+                                           "volume '%s' belongs to guest %s (%s), whose node is down: "
+                                           "bring node %s back, or remove it from the cluster"),
+                                       volid, g->id, describe_slot(n, slot), g->node);
         else if (g->is_unasked)
-                (void) error_set(err, -EBUSY,
-                                 PUBLIC_MSG(VOLUME_MAY_BE_IN_USE,
-                                            "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked "
-                                            "whether it runs: bring that node online, fence it, or move the guest's "
-                                            "configuration to another node",
-                                            volume, value, text, node),
-                                 volid, g->id, describe_slot(n, slot), g->node);
+                (void) error_set_about(
+                        err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                        PUBLIC_MSG(VOLUME_MAY_BE_IN_USE,
+                                   "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked "
+                                   "whether it runs: bring that node online, fence it, or move the guest's "
+                                   "configuration to another node",
+                                   volume, value, text, node),
+                        volid, g->id, describe_slot(n, slot), g->node);
         else
-                (void) error_set(err, -EBUSY,
-                                 PUBLIC_MSG(VOLUME_IN_USE,
-                                            "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or "
-                                            "detach the volume",
-                                            volume, value, text, node),
-                                 volid, g->id, describe_slot(n, slot), g->node);
+                (void) error_set_about(
+                        err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                        PUBLIC_MSG(VOLUME_IN_USE,
+                                   "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or "
+                                   "detach the volume",
+                                   volume, value, text, node),
+                        volid, g->id, describe_slot(n, slot), g->node);
         return IN_USE_REFUSE;
 }
 
@@ -95,10 +102,10 @@ static enum in_use_verdict refuse(const Guest *g, const DiskRef *n, const char *
 {
         char slot[SLOT_MAX];
 
-        (void) error_set(err, -EBUSY,
-                         PUBLIC_MSG(VOLUME_NEEDED, "volume '%s' is needed by guest %s (%s) on node %s: %s", volume,
-                                    value, text, node, reason),
-                         volid, g->id, describe_slot(n, slot), g->node, why);
+        (void) error_set_about(err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
+                               PUBLIC_MSG(VOLUME_NEEDED, "volume '%s' is needed by guest %s (%s) on node %s: %s",
+                                          volume, value, text, node, reason),
+                               volid, g->id, describe_slot(n, slot), g->node, why);
         return IN_USE_REFUSE;
 }
 
@@ -258,8 +265,8 @@ static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, cons
                                       err);
                 return judge_switch(g, n, volid, err);
         case IN_USE_DISCARD:
-                (void) error_set(
-                        err, -EBUSY,
+                (void) error_set_about(
+                        err, -EBUSY, ABOUT(.guest = g->id, .volume = volid, .node = g->node),
                         PUBLIC_MSG(VOLUME_STILL_NAMED,
                                    "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
                                    value, volume, text, node),
@@ -323,8 +330,8 @@ static int check_unpublished(const Inventory *v, const char *volid, struct stora
         INVENTORY_SEARCH_EACH (g, v, guests, UNASKED_DOMAINS, "")
                 GUEST_EACH_DISK_REF (n, g)
                         if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
-                                return error_set(
-                                        err, -EBUSY,
+                                return error_set_about(
+                                        err, -EBUSY, ABOUT(.volume = volid, .guest = g->id, .node = g->node),
                                         MSG(VOLUME_MAY_NEW_DISK_GUEST_NODE,
                                             "volume '%s' may be a new disk of guest %s on node %s, which can't be "
                                             "asked: bring that node and its storaged back, or fence it"),
@@ -421,11 +428,11 @@ int in_use_check_paths(const Inventory *v, const char *volid, const char *path, 
                         bool has_other_path = n->path && !str_eq(n->path, path);
 
                         if (disk_ref_is_drive(n) && disk_ref_is_on(n, volid) && has_other_path)
-                                return error_set(err, -EBUSY,
-                                                 MSG(GUEST_NOT_FIND_SNAPSHOT_BESIDE,
-                                                     "guest %s would not find a snapshot beside "
-                                                     "%s: change its disk to %s first"),
-                                                 g->id, n->path, path);
+                                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                                                       MSG(GUEST_NOT_FIND_SNAPSHOT_BESIDE,
+                                                           "guest %s would not find a snapshot beside "
+                                                           "%s: change its disk to %s first"),
+                                                       g->id, n->path, path);
                 }
         return 0;
 }

@@ -17,6 +17,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory-index.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -258,8 +259,19 @@ static int do_records_count(Job *j, Asking *a, const char *node, int error)
 static int fail_to_list(Job *j, const NodeAnswer *answer, struct storaged_error *err)
 {
         TRY(release_check(job_get_core(j), answer->node, err));
-        return error_set(err, answer->err.code, MSG(CANNOT_LIST_GUESTS_NODE, "can't list the guests of node %s: %s"),
-                         answer->node, answer->err.text);
+        return error_quote(err, answer->err.code, &answer->err,
+                           MSG(CANNOT_LIST_GUESTS_NODE, "can't list the guests of node %s: %s"), answer->node,
+                           answer->err.text);
+}
+
+/* Whether the node has answered that its cluster file system hangs, or does not run. */
+static bool lacks_cluster_fs(const Core *c, const NodeAnswer *answer)
+{
+        if (answer->own_code != 0)
+                return answer->own_code == -ETIMEDOUT || answer->own_code == -ENOTCONN;
+        /* A node of 0.6.0 sends only the text. */
+        return release_is_before(c, answer->node, "0.7.0") &&
+               (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) || strstr(answer->err.text, fs_strerror(-ENOTCONN)));
 }
 
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
@@ -276,8 +288,7 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 if (code >= 0) {
                         strlist_append(&a->answered, answer->node);
                         r = inventory_add_json(v, answer->data);
-                } else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
-                           strstr(answer->err.text, fs_strerror(-ENOTCONN))) {
+                } else if (lacks_cluster_fs(job_get_core(j), answer)) {
                         strlist_append(&a->unsure, answer->node);
                         r = 0;
                 } else if ((r = do_records_count(j, a, answer->node, code)) == 0) {

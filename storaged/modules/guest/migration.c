@@ -19,6 +19,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/name-conflict.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -173,7 +174,9 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = job_node_call(j, volume_is_lease_only(job_get_core(j), c->volid) ? &for_loose : &call, NULL, &why);
 
-        return r < 0 ? error_set(err, r, MSG(NODE_CANNOT_REACH, "node %s can't reach it: %s"), c->target, why.text) : 0;
+        return r < 0 ? error_quote(err, r, &why, MSG(NODE_CANNOT_REACH, "node %s can't reach it: %s"), c->target,
+                                   why.text)
+                     : 0;
 }
 
 static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
@@ -294,7 +297,7 @@ int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const St
         GUEST_EACH_DISK_REF (disk, g)
                 if (disk_ref_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
                     check_disk(j, &c, disk, &why)) {
-                        r = error_set(err, why.code, MSG(ON_DISK, "disk %s: %s"), disk->slot, why.text);
+                        r = error_quote(err, why.code, &why, MSG(ON_DISK, "disk %s: %s"), disk->slot, why.text);
                         break;
                 }
         VEC_DEINIT(&c.proofs);
@@ -370,9 +373,9 @@ int job_migrate_check(Job *j, const char *name, const char *target, json_object 
         c.guest = inventory_find_named(&guests, name);
         c.source = c.guest ? c.guest->node : NULL;
         if (!c.source)
-                return error_set(err, -ENOENT,
-                                 MSG(NO_ONLINE_NODE_GUEST, "no online node has a guest '%s': see 'pvesm guest list'"),
-                                 name);
+                return error_set_about(
+                        err, -ENOENT, ABOUT(.guest = name),
+                        MSG(NO_ONLINE_NODE_GUEST, "no online node has a guest '%s': see 'pvesm guest list'"), name);
         TRY(name_conflict_check(&guests, c.guest, name, err));
         if (count_running(&guests, name) > 1)
                 return error_set_param(err, -EINVAL, "guest",

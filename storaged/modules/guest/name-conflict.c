@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/name-conflict.h"
+#include "wire/error-objects.h"
 
 #include <errno.h>
 
@@ -21,8 +22,8 @@ int name_conflict_check(const Inventory *guests, const Guest *found, const char 
                  */
                 if (is_same_guest(found, other) && found->is_running != other->is_running)
                         continue;
-                return error_set(
-                        err, -ENOTUNIQ,
+                return error_set_about(
+                        err, -ENOTUNIQ, ABOUT(.guest = name),
                         MSG(NODES_BOTH_HAVE_GUEST, "nodes %s and %s both have a guest '%s': choose one with --node"),
                         found->node, other->node, name);
         }
@@ -33,9 +34,9 @@ int name_conflict_check_uuid(const Inventory *guests, const Guest *found, const 
 {
         INVENTORY_EACH (other, guests)
                 if (guest_has_name(other, name) && other->uuid && !is_same_guest(found, other))
-                        return error_set(err, -ENOTUNIQ,
-                                         MSG(NODES_BOTH_HAVE_GUEST_USE,
-                                             "nodes %s and %s both have a guest '%s': use its UUID, %s or %s"),
-                                         found->node, other->node, name, found->uuid, other->uuid);
+                        return error_set_about(err, -ENOTUNIQ, ABOUT(.guest = name),
+                                               MSG(NODES_BOTH_HAVE_GUEST_USE,
+                                                   "nodes %s and %s both have a guest '%s': use its UUID, %s or %s"),
+                                               found->node, other->node, name, found->uuid, other->uuid);
         return 0;
 }

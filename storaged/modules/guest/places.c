@@ -11,6 +11,7 @@
 #include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
@@ -246,7 +247,8 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
          * volume's removal.
          */
         if (r < 0)
-                return r == -ENOMEM || r == -ETIMEDOUT ? error_set(err, r, "%s", why.text) : job_check_stop(j, err);
+                return r == -ENOMEM || r == -ETIMEDOUT ? error_quote(err, r, &why, "%s", why.text)
+                                                       : job_check_stop(j, err);
         str_assign(&dir, json_get_string(answer, "path") ?: "");
         name = strrchr(dir, '/');
         s = config_find(job_get_core(j)->config, id);

@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/nodes/node-call.h"
 #include "modules/guest/guest.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -42,13 +43,13 @@ int job_check_volume_is_gone(Job *j, const char *node, const Guest *g, const cha
         if (r == -ENOENT || r == -ELOOP) /* a symbolic link is no volume, and holds no data */
                 return 0;
         if (r >= 0)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
                         MSG(VOLUME_GUEST_EXISTS,
                             "volume '%s' of guest %s exists, but its storage does not list it: check the storage"),
                         volid, g->id);
-        return error_set(
-                err, -EBUSY,
+        return error_set_about(
+                err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
                 MSG(VOLUME_GUEST_NOT_LISTED, "volume '%s' of guest %s is not listed, and may still exist: %.600s"),
                 volid, g->id, why.text);
 }

@@ -18,6 +18,7 @@
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/module-state.h"
 #include "modules/ha-state/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-struct.h"
 
 const char *const ha_mode_names[HA_DISARMED_IGNORE + 1] = { "armed", "freeze", "ignore" };
@@ -187,7 +188,7 @@ static int add_orphan(const Paths *p, const Loading *l, const char *name, struct
                             .has_mistakes = s->config.ignored[HA_FILE_RESOURCES].n > 0 };
 
         if (load_record(p, s, name, &o.record, &why) < 0 && why.code != -EBADMSG)
-                return error_set(err, why.code, "%s", why.text);
+                return error_quote(err, why.code, &why, "%s", why.text);
         f.is_owner_lost = o.record.owner != HA_NONE && strlist_has(l->offline, s->names.items[o.record.owner]);
         f.is_defined_here = f.is_owner_lost && !o.record.is_released && ha_is_defined_here(p, name);
         o.fate = ha_judge_orphan(&o.record, &f);
@@ -228,7 +229,7 @@ static int load_records(const Paths *p, const Loading *l, struct storaged_error 
                         return error_oom(err);
                 strlist_append(&used, name);
                 if (load_record(p, s, name, &s->records[i], &why) < 0 && (only || why.code != -EBADMSG))
-                        return error_set(err, why.code, "%s", why.text);
+                        return error_quote(err, why.code, &why, "%s", why.text);
         }
         return only ? 0 : find_orphans(p, l, &used, err);
 }
@@ -272,7 +273,7 @@ static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct st
         if (r >= 0 && domain && !str_eq(domain, ha_resource_get_name(resource)))
                 r = load_record(p, s, name, &record, &why);
         if (r < 0 && r != -EBADMSG)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (!record.is_guarded)
                 return 0;
         str_assign(&resource->domain, domain);

@@ -92,6 +92,9 @@ static void write_section(const HaStore *store, enum ha_file file, const HaSecti
                 jsonw_add_uint(b, "disable", 1);
         if (file == HA_FILE_RULES)
                 jsonw_add_uint(b, "order", (uint64_t) (s - store->config.files[file].items) + 1);
+        VEC_EACH (line, &store->policy.ignored_rules)
+                if (file == HA_FILE_RULES && *line == s->line)
+                        jsonw_add_uint(b, "ignored", 1);
         write_errors(store, file, s, b);
 }
 

@@ -7,6 +7,7 @@
 #include "modules/guest-claim/start.h"
 #include "modules/ha-state/store.h"
 #include "modules/libvirt/export.h"
+#include "wire/error-objects.h"
 
 #define SHUTDOWN_S 180
 
@@ -17,8 +18,8 @@ static int shut_down(Job *j, const Guest *g, struct storaged_error *err)
 
         for (unsigned s = 0; r >= 0 && d.is_active; s++) {
                 if (s == SHUTDOWN_S)
-                        return error_set(
-                                err, -ETIMEDOUT,
+                        return error_set_about(
+                                err, -ETIMEDOUT, ABOUT(.guest = g->id),
                                 MSG(GUEST_NOT_SHUT_DOWN,
                                     "guest %s has not shut down: look at its console, or use `pvesm guest stop`"),
                                 g->id);
@@ -38,8 +39,9 @@ static int check_not_managed(Job *j, const Guest *g, const char *state, struct s
                 TRY(job_ha_store_load_one(j, g->name, &store, &resource, err));
         if (resource == HA_NONE || !ha_store_is_managed(&store, resource))
                 return 0;
-        return error_set(err, -EBUSY, MSG(GUEST_UNDER_HA, "guest %s is under HA: run `ha-manager set %s --state %s`"),
-                         g->id, store.policy.resources[resource].section->id, state);
+        return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                               MSG(GUEST_UNDER_HA, "guest %s is under HA: run `ha-manager set %s --state %s`"), g->id,
+                               store.policy.resources[resource].section->id, state);
 }
 
 int job_find_libvirt_guest(Job *j, const char *name, enum inventory_depth depth, Inventory *guests, const Guest **ret,
@@ -50,14 +52,14 @@ int job_find_libvirt_guest(Job *j, const char *name, enum inventory_depth depth,
         TRY(job_inventory_here(j, &(InventoryQuery) { depth, .name = name }, guests, err));
         g = inventory_find_named(guests, name);
         if (!g)
-                return error_set(err, -ENOENT,
-                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
-                                 job_get_core(j)->node, name);
+                return error_set_about(err, -ENOENT, ABOUT(.guest = name),
+                                       MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
+                                       job_get_core(j)->node, name);
         if (g->owner != GUEST_LIBVIRT)
-                return error_set(err, -EOPNOTSUPP,
-                                 MSG(GUEST_NOT_BELONG_LIBVIRT,
-                                     "guest %s does not belong to libvirt: use the tools of its own manager"),
-                                 g->id);
+                return error_set_about(err, -EOPNOTSUPP, ABOUT(.guest = g->id),
+                                       MSG(GUEST_NOT_BELONG_LIBVIRT,
+                                           "guest %s does not belong to libvirt: use the tools of its own manager"),
+                                       g->id);
         *ret = g;
         return 0;
 }
@@ -74,10 +76,10 @@ int job_guest_command(Job *j, enum guest_command command, const char *name, cons
         TRY(check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err));
         const bool is_paused = g->is_running && g->state && !str_eq(g->state, "running");
         if (command == GUEST_START && is_paused)
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_ALREADY_STARTED,
-                                     "guest %s is already started, but paused: see `virsh domstate --reason`"),
-                                 g->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                                       MSG(GUEST_ALREADY_STARTED,
+                                           "guest %s is already started, but paused: see `virsh domstate --reason`"),
+                                       g->id);
         if (command == GUEST_SHUTDOWN)
                 return shut_down(j, g, err);
         if (command == GUEST_START)

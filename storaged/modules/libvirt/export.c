@@ -8,6 +8,7 @@
 #include "core/job/thread.h"
 #include "modules/guest/agent.h"
 #include "modules/libvirt/pull-backup.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -75,8 +76,8 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         int r;
 
         if (!g->is_running)
-                return error_set(
-                        err, -EINVAL,
+                return error_set_about(
+                        err, -EINVAL, ABOUT(.guest = g->id),
                         MSG(GUEST_NOT_RUNNING, "guest %s is not running: start it, also with `virsh start --paused`"),
                         g->id);
         TRY(job_pull_backup_lock(j, g, &turn, err));

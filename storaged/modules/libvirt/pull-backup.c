@@ -15,6 +15,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest-control/frozen.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define CHECK_USEC (50 * USEC_PER_MSEC)
@@ -163,13 +164,15 @@ int job_pull_backup_lock(Job *j, const Guest *g, ClusterLock **ret, struct stora
         char name[64];
 
         if (str_eq(g->pinned, GUEST_IN_BACKUP))
-                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, GUEST_IN_BACKUP);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id), MSG(ON_GUEST, "guest %s: %s"), g->id,
+                                       GUEST_IN_BACKUP);
         if (background_task_has(job_get_core(j), &pull_backup_background_task, g->uuid))
-                return error_set(err, -EBUSY,
-                                 MSG(LAST_BACKUP_NOT_ENDED,
-                                     "guest %s: storaged is still ending its last backup or export: try again when "
-                                     "libvirt and the guest's agent answer"),
-                                 g->id);
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = g->id),
+                        MSG(LAST_BACKUP_NOT_ENDED,
+                            "guest %s: storaged is still ending its last backup or export: try again when "
+                            "libvirt and the guest's agent answer"),
+                        g->id);
         (void) snprintf(name, sizeof(name), "export-%s", g->uuid);
         return job_lock(j, name, true, LOCK_WAIT_BRIEF_USEC, ret, err);
 }
@@ -222,7 +225,7 @@ int job_pull_backup(Job *j, PullBackup *backup, struct storaged_error *err)
         backup->socket = json_get_string(s.answer, "socket");
         r = job_both(j, watch_scratch, run_copy, &s, err);
         backup->socket = NULL;
-        return s.reason.code < 0 ? error_set(err, s.reason.code, "%s", s.reason.text) : r;
+        return s.reason.code < 0 ? error_quote(err, s.reason.code, &s.reason, "%s", s.reason.text) : r;
 }
 
 static int end_left(Job *j, void *uuid, struct storaged_error *err)

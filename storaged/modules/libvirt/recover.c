@@ -26,6 +26,7 @@
 #include "modules/guest/volumes.h"
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -53,8 +54,8 @@ static void recovery_deinit(Recovery *rec)
 
 static int refuse_unknown(const Recovery *rec, struct storaged_error *err)
 {
-        return error_set(
-                err, -ENOENT,
+        return error_set_about(
+                err, -ENOENT, ABOUT(.guest = rec->wanted),
                 MSG(NO_OFFLINE_NODE_PUBLISHED_GUEST, "no offline node has published a guest '%s' that is not under HA"),
                 rec->wanted);
 }
@@ -103,10 +104,10 @@ static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
                 return r == -ESRCH ? 0 : r;
         if (here.is_active || !str_eq(here.uuid, rec->guest->uuid) ||
             domain_xml_has_switched(here.xml, rec->portable.domain.xml) != 0)
-                return error_set(err, -EEXIST,
-                                 MSG(NODE_ALREADY_HAS_GUEST,
-                                     "this node already has a guest '%s': undefine it, or choose another node"),
-                                 rec->guest->name);
+                return error_set_about(err, -EEXIST, ABOUT(.guest = rec->guest->name),
+                                       MSG(NODE_ALREADY_HAS_GUEST,
+                                           "this node already has a guest '%s': undefine it, or choose another node"),
+                                       rec->guest->name);
         rec->is_defined_here = true;
         return 0;
 }
@@ -201,10 +202,11 @@ static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
         GUEST_EACH_DISK_REF (disk, &rec->portable.guest)
                 if (disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && disk->path)
                         strbuf_addf(&images, "%s%s", images.len > 0 ? ", " : "", disk->volid ?: disk->path);
-        return error_set(err, r,
-                         MSG(GUEST_LAST_RECORDED,
-                             "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0"),
-                         rec->guest->id, images.data ?: "", why.text);
+        return error_set_about(
+                err, r, ABOUT(.guest = rec->guest->id),
+                MSG(GUEST_LAST_RECORDED,
+                    "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0"),
+                rec->guest->id, images.data ?: "", why.text);
 }
 
 static int check(Job *j, Recovery *rec, struct storaged_error *err)

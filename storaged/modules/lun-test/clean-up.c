@@ -15,6 +15,7 @@
 #include "modules/fencing/upkeep.h"
 #include "modules/lun-test/order.h"
 #include "modules/lun-test/record-kinds.h"
+#include "wire/error-objects.h"
 
 enum presence {
         NODE_ONLINE,
@@ -75,7 +76,7 @@ static int clean_paths(Job *j, LunTest *t, const StrList *nodes, struct storaged
                 if (!strlist_has(nodes, t->nodes.items[i].name) || !t->nodes.items[i].device)
                         continue;
                 if (job_order(j, t, i, &order, &answer, &why) < 0 && r >= 0)
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
                 if (answer.refusal && n_paths == 0)
                         job_log(j, "warning: the stamps stay on the LUN, because %s", answer.refusal);
                 n_paths += (int) answer.paths.n;
@@ -123,6 +124,6 @@ int job_lun_test_clean_up(Job *j, LunTest *t, bool may_give_up, struct storaged_
                 return 0;
         str_assign(&t->error, why.text);
         (void) job_lun_test_save(j, t, LUN_TEST_STEP_CLEAN_UP, &ignored); /* the first error matters more */
-        return error_set(err, r, MSG(LUN_TEST_NOT_CLEANED, "the clean-up of LUN %s is unfinished: %.700s"), t->wwid,
-                         why.text);
+        return error_quote(err, r, &why, MSG(LUN_TEST_NOT_CLEANED, "the clean-up of LUN %s is unfinished: %.700s"),
+                           t->wwid, why.text);
 }

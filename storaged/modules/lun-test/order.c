@@ -12,6 +12,7 @@
 #include "core/storage/action.h"
 #include "modules/san/lun/lun-cluster.h"
 #include "modules/san/lun/lun.h"
+#include "wire/error-objects.h"
 
 /* --- running an action */
 
@@ -50,14 +51,11 @@ static void add_number(JobAction *a, StrList *texts, const char *key, uint64_t v
 
 static int act(Job *j, const JobAction *a, json_object **ret, struct storaged_error *err)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
-        const int r = job_act(j, a, &answers, &why);
+        const int r = job_act(j, a, &answers, err);
 
-        if (r < 0 && (r == -ECANCELED || str_skip(why.text, "node ")))
-                return error_set(err, r, "%s", why.text);
         if (r < 0)
-                return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), a->node, why.text);
+                return r == -ECANCELED ? r : error_name_node(err, a->node);
         *ret = answers.n > 0 ? json_object_get(answers.items[0].data) : NULL;
         return 0;
 }
@@ -73,7 +71,8 @@ static int check_same_paths(const LunTest *t, const TestNode *node, const char *
                          MSG(LUN_TEST_PATHS_CHANGED, "the paths to LUN %s have changed from '%s' to '%s' during the "
                                                      "test: wait until they are stable, and run the test again"),
                          t->wwid, node->path_set, found);
-        return error_set(err, -ENOLINK, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), node->name, why.text);
+        return error_quote(err, -ENOLINK, &why, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), node->name,
+                           why.text);
 }
 
 int job_order(Job *j, const LunTest *t, size_t node, const Order *order, Observation *ret, struct storaged_error *err)

@@ -29,6 +29,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 #include "wire/config/coroconf.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
@@ -327,9 +328,9 @@ static int roll_back(Job *j, StepRun *run, struct storaged_error *err)
         job_undo(j);
         job_log(j, "restoring this node's previous configuration");
         if (job_steps_undo(j, run, &why) < 0 || forget(j, &why) < 0)
-                return error_set(err, -EIO,
-                                 MSG(UNDO_FAILED_TOO, "%s. The undo failed, too: %s. Restart storaged to repeat it"),
-                                 failure, why.text);
+                return error_quote(err, -EIO, &why,
+                                   MSG(UNDO_FAILED_TOO, "%s. The undo failed, too: %s. Restart storaged to repeat it"),
+                                   failure, why.text);
         return error_set(
                 err, -EIO, MSG(NODE_HAS_PREVIOUS_CONFIG, "%s. This node has its previous configuration%s%s"), failure,
                 is_plain(job_get_core(j)) ? "; restart storaged to use it" : "",
@@ -347,9 +348,10 @@ static int fail(Job *j, StepRun *run, struct storaged_error *err)
                 return -ECANCELED;
         if (!steps_can_undo(run)) {
                 (void) forget(j, err); /* if the journal can't be removed, the next start of storaged tries again */
-                return error_set(err, -EIO,
-                                 MSG(NODE_MEMBER_BUT_FAILED, "this node is a member, but %s failed: %s. To finish, %s"),
-                                 run->step->title, why.text, (const char *) run->step->detail);
+                return error_quote(
+                        err, -EIO, &why,
+                        MSG(NODE_MEMBER_BUT_FAILED, "this node is a member, but %s failed: %s. To finish, %s"),
+                        run->step->title, why.text, (const char *) run->step->detail);
         }
         r = note(j, run->data, "failure", why.text, err);
         return json_get(run->data, "failure") ? roll_back(j, run, err) : r;

@@ -24,6 +24,7 @@
 #include "modules/members/command.h"
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -162,8 +163,8 @@ static int confirm(Job *j, json_object *conf, struct storaged_error *err)
         int r = job_retry(j, CONFIRM_S, check_confirmed, &w, &why);
 
         if (r < 0)
-                return error_set(
-                        err, r == -ECANCELED ? r : -ETIME,
+                return error_quote(
+                        err, r == -ECANCELED ? r : -ETIME, &why,
                         MSG(COROSYNC_CONF_VERSION_WRITTEN, "corosync.conf version %" PRIu64 " was written, but: %s"),
                         version, why.text);
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)

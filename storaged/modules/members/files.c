@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "core/job/thread.h"
 #include "wire/config/coroconf.h"
+#include "wire/error-objects.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define TIMEOUT_S 60
@@ -75,7 +76,7 @@ int job_member_read_optional(Job *j, const char *file, char **ret, struct storag
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = job_member_read(j, file, ret, NULL, &why);
 
-        return r < 0 && r != -ENOENT ? error_set(err, r, "%s", why.text) : 0;
+        return r < 0 && r != -ENOENT ? error_quote(err, r, &why, "%s", why.text) : 0;
 }
 
 int job_member_read_conf(Job *j, const char *file, json_object **ret, struct storaged_error *err)

@@ -15,6 +15,7 @@
 #include "modules/members/files.h"
 #include "modules/members/lockspaces.h"
 #include "modules/members/runtime.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define CONNECT_TIMEOUT_S 30
@@ -84,7 +85,8 @@ static int drop(Job *j, void *data, struct storaged_error *err)
                 return error_set(err, -EBUSY, MSG(LINK_ONLY_ONE, "link %u is the only one: add another link first"),
                                  c->link);
         if (check_connected(j, others.data, &why) < 0)
-                return error_set(err, -EBUSY, MSG(LINK_STILL_NEEDED, "link %u is still needed: %s"), c->link, why.text);
+                return error_quote(err, -EBUSY, &why, MSG(LINK_STILL_NEEDED, "link %u is still needed: %s"), c->link,
+                                   why.text);
         if (take_out(j, data, err) < 0)
                 return err->code;
         /* Retry, since storaged's own connections between nodes may be moving to another address. */
@@ -135,8 +137,8 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
         why = *err;
         job_log(j, "%s; undoing the change", why.text);
         TRY(job_steps_undo(j, &run, err));
-        return error_set(err, -EIO, MSG(LINK_NOT_WORK, "link %u does not work, so the change was undone: %s"), c->link,
-                         why.text);
+        return error_quote(err, -EIO, &why, MSG(LINK_NOT_WORK, "link %u does not work, so the change was undone: %s"),
+                           c->link, why.text);
 }
 
 /* --- the commands that add, change and remove a link */

@@ -15,6 +15,7 @@
 #include "modules/members/files.h"
 #include "modules/members/qdevice.h"
 #include "modules/members/runtime.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
@@ -148,7 +149,7 @@ static int enable(Job *j, json_object *device, struct storaged_error *err)
                 return 0;
         job_log(j, "%s; removing the device", why.text);
         TRY(job_qdevice_disable(j, err));
-        return error_set(err, -EIO, "the quorum device does not work and was removed: %s", why.text);
+        return error_quote(err, -EIO, &why, "the quorum device does not work and was removed: %s", why.text);
 }
 
 static int check_params(json_object *args, struct storaged_error *err)

@@ -34,6 +34,7 @@
 #include "modules/members/ring-key.h"
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
+#include "wire/error-objects.h"
 
 #define PAUSE_USEC (3 * USEC_PER_SEC)
 #define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
@@ -98,7 +99,7 @@ static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *e
         int r = fn(j, run->data, &why);
 
         if (r < 0)
-                return error_set(err, r, MSG(CANNOT_REPLACE_YET, "can't replace %s yet: %s"), title, why.text);
+                return error_quote(err, r, &why, MSG(CANNOT_REPLACE_YET, "can't replace %s yet: %s"), title, why.text);
         if (r == RING_KEY_E_NONE && services_belong_to_pve(job_get_core(j))) {
                 job_log(j, "warning: the removed node knows Proxmox VE's keys: replace " FILE_AUTHKEY
                            ", and authkey.key and pve-root-ca.key in /etc/pve/priv");
@@ -206,7 +207,7 @@ int job_renewal_run(Job *j, struct storaged_error *err)
                 r = renew(j, LOCK_WAIT_EXPIRY_USEC, &why);
         renewal_schedule(job_get_core(j));
         if (r == -ECANCELED)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (r < 0)
                 job_log(j, "warning: %s. storaged keeps trying; see pvesm doctor", why.text);
         job_log(j, "the removed node has copies of API tokens, password hashes, and the secrets of storages, realms, "

@@ -15,6 +15,7 @@
 #include "core/daemon.h"
 #include "core/job/thread.h"
 #include "modules/members/files.h"
+#include "wire/error-objects.h"
 
 #define CONTROL "/etc/storaged/service-control"
 #define TIMEOUT_S 200 /* longer than systemd's own limits */
@@ -95,7 +96,7 @@ int job_service(Job *j, const char *verb, const char *service, struct storaged_e
         TRY(services_check(c, err));
         r = control(j, verb, service, &why);
         if (r < 0)
-                return error_set(err, r, "can't %s %s on node '%s': %s", verb, service, c->node, why.text);
+                return error_quote(err, r, &why, "can't %s %s on node '%s': %s", verb, service, c->node, why.text);
         if (str_eq(verb, "start") && str_eq(service, SERVICE_CLUSTERFS)) {
                 watch_renew(c->watch);
                 daemon_on_cluster_answered(c);

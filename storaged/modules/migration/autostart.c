@@ -20,6 +20,7 @@
 #include "modules/migration/parts.h"
 #include "modules/migration/record-kinds.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
@@ -338,9 +339,10 @@ static int visit_guest(Job *j, size_t i, void *pass, struct storaged_error *err)
         const int r = p->failure.code < 0 ? 0 : start_if_due(j, p, g, &why);
 
         if (r < 0 && p->failure.code == 0)
-                (void) error_set(&p->failure, r, "%s", why.text);
+                (void) error_quote(&p->failure, r, &why, "%s", why.text);
         if (r > 0 && p->waiting.code == 0)
-                (void) error_set(&p->waiting, -EAGAIN, MSG(ON_GUEST, "guest %s: %s"), g->name, why.text);
+                (void) error_set_about(&p->waiting, -EAGAIN, ABOUT(.guest = g->name), MSG(ON_GUEST, "guest %s: %s"),
+                                       g->name, why.text);
         return job_check_stop(j, err);
 }
 
@@ -374,7 +376,7 @@ static int start_all(Job *j, Pass *p, struct storaged_error *err)
                 n = count_together(&p->policy, p->together, all->guests.n - i);
                 TRY(job_each(j, n, STARTS_AT_ONCE, visit_guest, p, err));
                 if (p->failure.code < 0)
-                        return error_set(err, p->failure.code, "%s", p->failure.text);
+                        return error_quote(err, p->failure.code, &p->failure, "%s", p->failure.text);
         }
         return p->waiting.code < 0 ? error_set(err, -EAGAIN, "%s", p->waiting.text) : 0;
 }

@@ -18,6 +18,7 @@
 #include "modules/migration/relay.h"
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -155,9 +156,9 @@ int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest 
         TRY(job_inventory_here(j, &q, guests, err));
         *ret = inventory_find_named(guests, name);
         return *ret ? 0
-                    : error_set(err, -ENOENT,
-                                MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
-                                job_get_core(j)->node, name);
+                    : error_set_about(err, -ENOENT, ABOUT(.guest = name),
+                                      MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
+                                      job_get_core(j)->node, name);
 }
 
 int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,

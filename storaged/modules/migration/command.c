@@ -12,6 +12,7 @@
 #include "modules/guest-control/policy.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/rules.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -49,8 +50,8 @@ static int migrate_one(Job *j, const MigrationRequest *request, struct storaged_
                 return job_migrate_guest(j, request, &outcome, err);
         }
         if (g->is_running && !request->is_online)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = g->name),
                         MSG(CANNOT_MIGRATE_RUNNING_GUEST_ONLINE, "can't migrate the running guest %s without --online"),
                         g->name);
         if (request->type || request->network || request->has_bwlimit)

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-struct.h"
 
 static const char *const states[MIGRATION_STATE_MAX] = {
@@ -169,8 +170,9 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
         (void) snprintf(point, sizeof(point), "migration.%s.before", states[state]);
         r = fault_point(point);
         if (r < 0)
-                return error_set(err, r, "guest %s: " MSG(CANNOT_WRITE_JOURNAL, "can't write the journal: %s"), m->name,
-                                 strerror(-r));
+                return error_set_about(err, r, ABOUT(.guest = m->name),
+                                       "guest %s: " MSG(CANNOT_WRITE_JOURNAL, "can't write the journal: %s"), m->name,
+                                       strerror(-r));
         TRY(record_store(&c->paths, &migration_record_kind, m->id, record, NULL, err));
         m->state = state;
         (void) snprintf(point, sizeof(point), "migration.%s.after", states[state]);

@@ -14,6 +14,7 @@
 #include "modules/migration/parts.h"
 #include "modules/move/file.h"
 #include "modules/move/old-file.h"
+#include "wire/error-objects.h"
 #include "wire/image/layout.h"
 #include "wire/command-name.h"
 #include "wire/json-literal.h"
@@ -266,8 +267,8 @@ static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err
 
         INVENTORY_EACH (g, &guests)
                 if (guest_find_disk_ref(g, volid))
-                        return error_set(
-                                err, -EEXIST,
+                        return error_set_about(
+                                err, -EEXIST, ABOUT(.guest = g->id, .volume = volid),
                                 MSG(GUEST_STILL_MISSING_DISK, "guest %s still has the missing disk '%s': detach it"),
                                 g->id, volid);
         return r;

@@ -13,6 +13,7 @@
 #include "modules/guest-claim/start.h"
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -108,7 +109,7 @@ int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct 
                 if (op != MIGRATE_PREPARE && (r == -EBUSY || r == -ENOENT))
                         log_warning("guest %s: %s", m->name, why.text);
                 else if (r < 0)
-                        return error_set(err, r, "%s", why.text);
+                        return error_quote(err, r, &why, "%s", why.text);
         }
         return 0;
 }

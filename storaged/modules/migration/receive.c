@@ -23,6 +23,7 @@
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -94,7 +95,8 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
                 r = job_local_disks_check(j, &v->source_journal, &why);
         if (r >= 0 && v->source_journal.is_online)
                 r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
-        return r < 0 ? error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), c->node, why.text) : 0;
+        return r < 0 ? error_quote(err, r, &why, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), c->node, why.text)
+                     : 0;
 }
 
 static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
@@ -105,8 +107,8 @@ static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct
         TRY(check(j, v, ret, err));
         r = job_local_disks_compare(j, &v->source_journal, json_ensure(*ret, "warnings", json_array), &why);
         if (r < 0)
-                return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason), job_get_core(j)->node,
-                                 why.text);
+                return error_quote(err, r, &why, PUBLIC_MSG(ON_NODE, "node %s: %s", node, reason),
+                                   job_get_core(j)->node, why.text);
         return 0;
 }
 
@@ -303,7 +305,7 @@ static int resume(Job *j, Migration *m, struct storaged_error *err)
         if (r != (m->is_online ? -EPERM : -EIO))
                 return r;
         r = discard(j, m, &why);
-        return r < 0 ? error_set(err, r, "%s", why.text) : RECEIVE_E_REFUSED;
+        return r < 0 ? error_quote(err, r, &why, "%s", why.text) : RECEIVE_E_REFUSED;
 }
 
 /*
@@ -317,7 +319,7 @@ static int commit(Job *j, Migration *m, struct storaged_error *err)
 
         TRY(job_migration_decide(j, m, MIGRATE_COMMIT, err));
         if (defined < 0)
-                return error_set(err, defined, "%s", why.text);
+                return error_quote(err, defined, &why, "%s", why.text);
         return migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);
 }
 

@@ -18,6 +18,7 @@
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 #include "modules/migration/traces.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -517,24 +518,24 @@ static int report(Job *j, Sender *s, const char *guest, struct storaged_error *e
         if (job_migration_await_disks(j, m, err) == MIGRATE_E_UNSETTLED)
                 job_log(j, "a node has not released the disks yet: see 'pvesm work list'");
         if (s->outcome == MIGRATION_MOVED && s->unfinished)
-                return error_set(err, -EIO,
-                                 MSG(NODE_BUT_MIGRATION_UNFINISHED,
-                                     "guest %s is on node %s, but its migration is unfinished: "
-                                     "%s. That node keeps trying: see 'pvesm work list'"),
-                                 m->name, m->target, s->unfinished);
+                return error_set_about(err, -EIO, ABOUT(.guest = m->name, .node = m->target),
+                                       MSG(NODE_BUT_MIGRATION_UNFINISHED,
+                                           "guest %s is on node %s, but its migration is unfinished: "
+                                           "%s. That node keeps trying: see 'pvesm work list'"),
+                                       m->name, m->target, s->unfinished);
         if (s->outcome == MIGRATION_MOVED) {
                 job_log(j, "guest %s is on node %s", m->name, m->target);
                 return 0;
         }
         note_failure(s, -EIO, MSG(LIBVIRT_HAS_NOT_COMPLETED, "libvirt has not completed it"));
         if (s->failure.code == -ECANCELED)
-                return error_set(err, -ECANCELED, "%s", s->failure.text);
-        return error_set(err, s->failure.code,
-                         MSG(CANNOT_MIGRATE_GUEST_NODE_IT, "can't migrate guest %s to node %s: %s. It %s node %s"),
-                         guest, m->target, s->failure.text,
-                         s->outcome == MIGRATION_STAYED ? MSG(REMAINS_ON, "remains on")
-                                                        : MSG(IS_STOPPED_ON, "is stopped, on"),
-                         m->source);
+                return error_quote(err, -ECANCELED, &s->failure, "%s", s->failure.text);
+        return error_set_about(
+                err, s->failure.code, ABOUT(.guest = guest, .node = m->target),
+                MSG(CANNOT_MIGRATE_GUEST_NODE_IT, "can't migrate guest %s to node %s: %s. It %s node %s"), guest,
+                m->target, s->failure.text,
+                s->outcome == MIGRATION_STAYED ? MSG(REMAINS_ON, "remains on") : MSG(IS_STOPPED_ON, "is stopped, on"),
+                m->source);
 }
 
 int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_outcome *ret, struct storaged_error *err)
@@ -549,15 +550,16 @@ int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_ou
         job_plan(j, (const char *const[]) { "check", "prepare", "copy", "resume", "commit", NULL });
         r = begin(j, &s, request, &lock, &why);
         if (r < 0)
-                return error_set(err, r, MSG(CANNOT_MIGRATE_GUEST_NODE, "can't migrate guest %s to node %s: %s"),
-                                 request->guest, request->target, why.text);
+                return error_set_about(err, r, ABOUT(.guest = request->guest, .node = request->target),
+                                       MSG(CANNOT_MIGRATE_GUEST_NODE, "can't migrate guest %s to node %s: %s"),
+                                       request->guest, request->target, why.text);
         r = follow(j, &s, &why);
         *ret = s.outcome;
         if (r >= 0)
                 return report(j, &s, request->guest, err);
         migration_watch(job_get_core(j), m.id);
-        return error_set(
-                err, r,
+        return error_set_about(
+                err, r, ABOUT(.guest = m.name),
                 MSG(MIGRATION_GUEST_UNFINISHED,
                     "the migration of guest %s is unfinished: %s. storaged keeps trying: see 'pvesm work list'"),
                 m.name, why.text);

@@ -26,6 +26,7 @@
 #include "modules/move/outcome.h"
 #include "modules/move/parts.h"
 #include "wire/config/guestconf.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
@@ -151,11 +152,11 @@ static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err
 /* Reports a copy that has ended early. The message is general, because libvirt gives no reason. */
 static int fail_ended(const MoveDisk *d, struct storaged_error *err)
 {
-        return error_set(err, -EIO,
-                         "guest %s: " MSG(LIBVIRT_COPY_FAILED_CANCELLED,
-                                          "libvirt's copy to '%s' failed or was cancelled: check "
-                                          "that both storages work and that the target has room"),
-                         d->source.use.guest.id, d->to);
+        return error_set_about(err, -EIO, ABOUT(.guest = d->source.use.guest.id),
+                               "guest %s: " MSG(LIBVIRT_COPY_FAILED_CANCELLED,
+                                                "libvirt's copy to '%s' failed or was cancelled: check "
+                                                "that both storages work and that the target has room"),
+                               d->source.use.guest.id, d->to);
 }
 
 static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)

@@ -7,6 +7,7 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/migration.h"
 #include "modules/move/parts.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -36,11 +37,11 @@ static int list_disks(Job *j, const Guest *g, const MoveSpec *spec, bool is_logg
                 if (!name || is_on_target || strlist_has(ret, name))
                         continue;
                 if (is_disk(n) && !has_id && !path_is_local(name))
-                        return error_set(err, -EINVAL,
-                                         MSG(DISK_GUEST_NEITHER_VOLUME_NOR_FILE,
-                                             "disk %s of guest %s is neither a volume nor a "
-                                             "file: move it with `virsh blockcopy`"),
-                                         name, g->id);
+                        return error_set_about(err, -EINVAL, ABOUT(.guest = g->id),
+                                               MSG(DISK_GUEST_NEITHER_VOLUME_NOR_FILE,
+                                                   "disk %s of guest %s is neither a volume nor a "
+                                                   "file: move it with `virsh blockcopy`"),
+                                               name, g->id);
                 if (is_disk(n))
                         strlist_append(ret, name);
                 if (is_logged && !is_disk(n) && disk_ref_is_drive(n))
@@ -279,9 +280,9 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err));
         named = spec->guest ? inventory_find_named(&here, spec->guest) : NULL;
         if (spec->guest && !named)
-                return error_set(err, -ENOENT,
-                                 MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
-                                 job_get_core(j)->node, spec->guest);
+                return error_set_about(err, -ENOENT, ABOUT(.guest = spec->guest),
+                                       MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
+                                       job_get_core(j)->node, spec->guest);
         INVENTORY_EACH (g, &here)
                 if (!named || g == named)
                         TRY(plan_guest(j, spec, g, &scans, plans, err));

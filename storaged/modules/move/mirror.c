@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "base/try.h"
 #include "modules/move/driver.h"
+#include "wire/error-objects.h"
 #include "wire/traits.h"
 
 #define BUFFER_BYTES (16u << 20) /* QEMU's default size of a mirror's buffer */
@@ -164,8 +165,9 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         move_begin_pass(j, m, PHASE_COPY, 0);
         r = copy_until_ready(j, m, driver, err);
         if (r == -ESRCH)
-                return error_set(err, r, MSG(GUEST_STOPPED_DURING_MOVE, "guest %s stopped during the move: repeat it"),
-                                 guest->id);
+                return error_set_about(err, r, ABOUT(.guest = guest->id),
+                                       MSG(GUEST_STOPPED_DURING_MOVE, "guest %s stopped during the move: repeat it"),
+                                       guest->id);
         move_finish_pass(m);
         TRY(r);
 

@@ -18,6 +18,7 @@
 #include "base/fault.h"
 #include "core/storage/storage.h"
 #include "modules/guest-domain/switch.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -300,7 +301,7 @@ static int run_move(Job *j, void *data, struct storaged_error *err)
         job_log(j, "cleaning up continues in the background, see `pvesm move list`: %s", why.text);
         move_reconcile_later(job_get_core(j), TAKE(*m));
         TRY(transferred);
-        return error_set(err, reconciled, MSG(MOVE_NOT_FINISHED, "the move is not finished: %s"), why.text);
+        return error_quote(err, reconciled, &why, MSG(MOVE_NOT_FINISHED, "the move is not finished: %s"), why.text);
 }
 
 static bool switch_together(const MoveDisk *a, const MoveDisk *b)

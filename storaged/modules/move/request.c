@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/guest.h"
+#include "wire/error-objects.h"
 #include "wire/volname.h"
 
 #define CACHE_USEC (60 * USEC_PER_SEC)
@@ -31,7 +32,7 @@ int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_erro
                 s->failure.code = job_guests_for_moves(j, storage, NULL, &s->guests, &s->failure);
                 s->is_taken = true;
         }
-        return s->failure.code < 0 ? error_set(err, s->failure.code, "%s", s->failure.text) : 0;
+        return s->failure.code < 0 ? error_quote(err, s->failure.code, &s->failure, "%s", s->failure.text) : 0;
 }
 
 static void cached_scan_unrefp(CachedScan **cached)

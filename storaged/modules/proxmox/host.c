@@ -20,6 +20,7 @@
 #include "core/nodes/everywhere.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/module-state.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -137,10 +138,10 @@ static int judge_answer(const NodeAnswer *a, const char *type, struct storaged_e
 {
         if (a->data)
                 return pve_judge(a->data, a->node, type, err);
-        return error_set(err, -EHOSTUNREACH,
-                         MSG(CANNOT_CHECK_STORAGED_PLUGIN_PVE,
-                             "can't check storaged's plugin for Proxmox VE on node '%s': %.400s"),
-                         a->node, a->err.text);
+        return error_quote(err, -EHOSTUNREACH, &a->err,
+                           MSG(CANNOT_CHECK_STORAGED_PLUGIN_PVE,
+                               "can't check storaged's plugin for Proxmox VE on node '%s': %.400s"),
+                           a->node, a->err.text);
 }
 
 int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err)
@@ -176,10 +177,10 @@ int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struc
                 return 0;
         r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, &why);
         return r >= 0 ? 0
-                      : error_set(err, r,
-                                  "volume group \"%s\": " MSG(
-                                          PVE_OWN_CODE_CANNOT_MIGRATE_GUESTS_GROUP,
-                                          "Proxmox VE's own code can't migrate guests on a group with %s locks, and "
-                                          "%.600s. A group with --locking none needs no plugin"),
-                                  vg, locking, why.text);
+                      : error_quote(err, r, &why,
+                                    "volume group \"%s\": " MSG(
+                                            PVE_OWN_CODE_CANNOT_MIGRATE_GUESTS_GROUP,
+                                            "Proxmox VE's own code can't migrate guests on a group with %s locks, and "
+                                            "%.600s. A group with --locking none needs no plugin"),
+                                    vg, locking, why.text);
 }

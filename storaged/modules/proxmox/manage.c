@@ -28,6 +28,7 @@
 #include "modules/fencing/keys.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/own-code.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -77,8 +78,9 @@ static int prepare_hosts(Job *j, const StorageConfig *s, json_object *plan, stru
         TRY(job_act_on_nodes_of(j, s, NULL, action, &answers, err));
         VEC_EACH (a, &answers) {
                 if (a->err.code < 0)
-                        return error_set(err, a->err.code, MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"),
-                                         a->node, a->err.text);
+                        return error_quote(err, a->err.code, &a->err,
+                                           MSG(CANNOT_PREPARE_NODE, "can't prepare node '%s': %.800s"), a->node,
+                                           a->err.text);
                 if (plan && json_get_bool(a->data, "needed", false))
                         add_to_plan(
                                 plan, "changes",
@@ -220,8 +222,8 @@ static int check_nodes(Job *j, const ManageCall *m, json_object *plan, struct st
                                  s->id, s->type_name);
         r = job_pve_require(j, s->type->name, m->is_forced ? &offline : NULL, &why);
         if (r < 0)
-                return error_set(err, r, MSG(CANNOT_MANAGE_STORAGE, "can't manage storage '%s': %.700s%s"), m->storage,
-                                 why.text, r == -EHOSTDOWN ? ", or pass over it with --force" : "");
+                return error_quote(err, r, &why, MSG(CANNOT_MANAGE_STORAGE, "can't manage storage '%s': %.700s%s"),
+                                   m->storage, why.text, r == -EHOSTDOWN ? ", or pass over it with --force" : "");
         VEC_EACH (node, &offline) {
                 AUTO(freep)
                 char *text = xasprintf(

@@ -11,6 +11,7 @@
 #include "core/storage/sharing.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/host.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -76,7 +77,7 @@ static int check_volumes(Job *j, const char *storage, bool is_forced, struct sto
         if (r >= 0)
                 r = check_startable(&v, storage, &why);
         if (r < 0 && !is_forced)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (r < 0)
                 job_log(j, "warning: guests with thin disks or linked clones on storage '%s' can no longer start",
                         storage);
@@ -123,12 +124,13 @@ static int check_unused(Job *j, const char *storage, const char *type, struct st
         INVENTORY_EACH (g, &guests)
                 GUEST_EACH_DISK_REF (disk, g)
                         if (volid_is_on(disk->volid, storage))
-                                return error_set(err, -EBUSY,
-                                                 MSG(TYPE_PVE_OWN_CODE,
-                                                     "guest %s has the volume '%s', but Proxmox VE's own code lacks "
-                                                     "the storage type '%s': move the guests' disks to another "
-                                                     "storage, or use --force"),
-                                                 g->id, disk->volid, type);
+                                return error_set_about(
+                                        err, -EBUSY, ABOUT(.guest = g->id, .volume = disk->volid),
+                                        MSG(TYPE_PVE_OWN_CODE,
+                                            "guest %s has the volume '%s', but Proxmox VE's own code lacks "
+                                            "the storage type '%s': move the guests' disks to another "
+                                            "storage, or use --force"),
+                                        g->id, disk->volid, type);
         return 0;
 }
 
@@ -146,7 +148,7 @@ static int check_type(Job *j, const char *storage, bool is_forced, struct storag
                 return 0;
         r = check_unused(j, storage, type, &why);
         if (r < 0 && !is_forced)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (r < 0)
                 job_log(j, "warning: guests with disks on storage '%s' can't start without storaged's plugin", storage);
         return 0;

@@ -18,6 +18,7 @@
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/module-state.h"
 #include "modules/proxmox/settings-rules.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -61,7 +62,7 @@ static int job_add_findings(Job *j, json_object *findings, struct storaged_error
         int r = job_pve_probe(j, &state, &why);
 
         if (r == -ECANCELED)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         if (r < 0 || pve_judge(state, job_get_core(j)->node, NULL, &why) < 0)
                 JSON_SET(findings, J_STRING("failure", why.text));
         else

@@ -15,6 +15,7 @@
 #include "core/nodes/releases.h"
 #include "core/storage/managed.h"
 #include "modules/proxmox/host.h"
+#include "wire/error-objects.h"
 #include "wire/json.h"
 
 int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err)
@@ -37,10 +38,10 @@ static int judge(const Core *c, const NodeAnswer *a, struct storaged_error *err)
         if (release_check(c, a->node, err) < 0)
                 return err->code;
         if (!a->data)
-                return error_set(err, -EHOSTUNREACH,
-                                 MSG(CANNOT_CHECK_WHETHER_NODE_CAN_USE,
-                                     "can't check whether node '%s' can use thin disks: %.400s"),
-                                 a->node, a->err.text);
+                return error_quote(err, -EHOSTUNREACH, &a->err,
+                                   MSG(CANNOT_CHECK_WHETHER_NODE_CAN_USE,
+                                       "can't check whether node '%s' can use thin disks: %.400s"),
+                                   a->node, a->err.text);
         if (api > 0 && api < PVE_9_FIRST_API)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(NODE_RUNS_PVE_THIN, "node '%s' runs Proxmox VE 8, which can't use thin disks"),

@@ -13,6 +13,7 @@
 #include "modules/members/services.h"
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
@@ -339,8 +340,8 @@ static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan 
         TRY(ask_work(j, node, WORK_SCAN, target, &answer, err));
         separate_plan_deinit(plan);
         r = json_struct_read(separate_plan_fields, answer, plan, &why);
-        return r < 0 ? error_set(err, r, MSG(CANNOT_READ_SURVEY_NODE, "can't read the survey of node '%s': %s"), node,
-                                 why.text)
+        return r < 0 ? error_quote(err, r, &why, MSG(CANNOT_READ_SURVEY_NODE, "can't read the survey of node '%s': %s"),
+                                   node, why.text)
                      : 0;
 }
 

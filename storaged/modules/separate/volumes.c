@@ -21,6 +21,7 @@
 #include "modules/guest-domain/switch.h"
 #include "modules/move/plan.h"
 #include "modules/separate/parts.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -235,10 +236,10 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                 const Guest *g = &here.guests.items[i];
 
                 if (g->is_running && guest_find_drive(g, pair.from))
-                        return error_set(err, -EBUSY,
-                                         MSG(RUNNING_GUEST_HAS_DRIVE_EJECT,
-                                             "running guest %s has '%s' in its drive: eject the image"),
-                                         g->id, pair.from);
+                        return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                                               MSG(RUNNING_GUEST_HAS_DRIVE_EJECT,
+                                                   "running guest %s has '%s' in its drive: eject the image"),
+                                               g->id, pair.from);
                 if (scan_guest_has(g, pair.from))
                         r = TRY(job_guest_switch(j, g, &pair, 1, err));
         }

@@ -19,6 +19,7 @@
 #include "modules/guest-control/frozen.h"
 #include "modules/snapshot/record-kinds.h"
 #include "modules/thin/extend.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -149,10 +150,10 @@ int change_check_no_journal(Job *j, const Change *c, struct storaged_error *err)
 
         TRY(job_record_read(j, &snapshot_record_kind, name, &journal, err));
         if (journal)
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_SNAPSHOT_STILL_CHANGED,
-                                     "guest %s: its snapshot '%s' is still being changed: see `pvesm work list`"),
-                                 c->id, json_get_string(journal, "snapshot"));
+                return error_set_about(err, -EBUSY, ABOUT(.guest = c->id),
+                                       MSG(GUEST_SNAPSHOT_STILL_CHANGED,
+                                           "guest %s: its snapshot '%s' is still being changed: see `pvesm work list`"),
+                                       c->id, json_get_string(journal, "snapshot"));
         return 0;
 }
 
@@ -343,11 +344,11 @@ int change_pause(Job *j, Change *c, struct storaged_error *err)
         if (state == RUN_STALLED && !c->is_in_place)
                 return note_pause(j, c, err);
         if (state != RUN_PAUSED)
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_CANNOT_PAUSED_PRESENT_STATE,
-                                     "guest %s can't be paused in its present state: see "
-                                     "`pvesm guest list`, and try again when it runs"),
-                                 c->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = c->id),
+                                       MSG(GUEST_CANNOT_PAUSED_PRESENT_STATE,
+                                           "guest %s can't be paused in its present state: see "
+                                           "`pvesm guest list`, and try again when it runs"),
+                                       c->id);
         return 0;
 }
 

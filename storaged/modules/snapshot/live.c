@@ -9,6 +9,7 @@
 #include <storaged/plugin.h>
 
 #include "base/try.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define TURN_WAIT_USEC (60 * USEC_PER_SEC)
@@ -27,11 +28,11 @@ static int check_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
         match = layers_match(&d->layers);
         if (match == LAYERS_BY_PATH || match == LAYERS_PINNED)
                 return 0;
-        return error_set(err, -EBUSY,
-                         MSG(NOT_OPENED_VOLUME_SNAPSHOTS_PATHS,
-                             "guest %s has not opened volume '%s:%s' and its snapshots by "
-                             "the paths that `pvesm path` prints: restart it with that path"),
-                         c->id, d->storage, d->volname);
+        return error_set_about(err, -EBUSY, ABOUT(.guest = c->id),
+                               MSG(NOT_OPENED_VOLUME_SNAPSHOTS_PATHS,
+                                   "guest %s has not opened volume '%s:%s' and its snapshots by "
+                                   "the paths that `pvesm path` prints: restart it with that path"),
+                               c->id, d->storage, d->volname);
 }
 
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
@@ -59,9 +60,10 @@ static int pin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err
         TRY(change_reopen(j, c, d, LAYERS_PINNED, json_empty_object(), err));
         TRY(change_read_open(j, c, d, err));
         if (layers_match(&d->layers) != LAYERS_PINNED)
-                return error_set(err, -EIO,
-                                 MSG(GUEST_NOT_REOPENED_VOLUME, "guest %s has not reopened volume '%s:%s': try again"),
-                                 c->id, d->storage, d->volname);
+                return error_set_about(
+                        err, -EIO, ABOUT(.guest = c->id),
+                        MSG(GUEST_NOT_REOPENED_VOLUME, "guest %s has not reopened volume '%s:%s': try again"), c->id,
+                        d->storage, d->volname);
         return 0;
 }
 
@@ -71,10 +73,10 @@ static int add_overlay(Job *j, Change *c, ChangeDisk *d, json_object *overlays, 
         TRY(change_step(j, c, d, "add", c->name, err));
         TRY(change_read_layers(j, c, d, err));
         if (layers_match(&d->layers) != LAYERS_BYPASSED)
-                return error_set(err, -EBUSY,
-                                 MSG(GUEST_CHANGED_HOW_USES_VOLUME,
-                                     "guest %s has changed how it uses volume '%s:%s': try again"),
-                                 c->id, d->storage, d->volname);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = c->id),
+                                       MSG(GUEST_CHANGED_HOW_USES_VOLUME,
+                                           "guest %s has changed how it uses volume '%s:%s': try again"),
+                                       c->id, d->storage, d->volname);
         json_array_append(overlays,
                           JSON_OBJECT(J_STRING("disk", d->device), J_STRING("path", d->layers.stored.items[0].link)));
         return change_fault("snap.named", err);
@@ -134,13 +136,14 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
                 /* If this fails, the next start of storaged finishes or undoes the change. */
                 (void) reconcile_later(job_get_core(j), TAKE(c));
                 TRY(r);
-                return error_set(err, why.code, "%s", why.text);
+                return error_quote(err, why.code, &why, "%s", why.text);
         }
         TRY(r);
         if (c->is_cut_short)
-                return error_set(err, -ESRCH,
-                                 MSG(GUEST_HAS_STOPPED_MEANWHILE,
-                                     "guest %s has stopped meanwhile: check its snapshots, and repeat the command"),
-                                 c->id);
+                return error_set_about(
+                        err, -ESRCH, ABOUT(.guest = c->id),
+                        MSG(GUEST_HAS_STOPPED_MEANWHILE,
+                            "guest %s has stopped meanwhile: check its snapshots, and repeat the command"),
+                        c->id);
         return 0;
 }

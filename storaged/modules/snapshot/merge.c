@@ -23,6 +23,7 @@
 #include "core/volume/lock.h"
 #include "modules/guest-control/block-job.h"
 #include "modules/snapshot/merge-pace.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
@@ -182,8 +183,8 @@ static int run_block_job(Commit *m)
         TRY(change_fault("merge.pending", m->err));
         TRY(change_read_open(m->job, c, m->disk, m->err));
         if (strlist_has(&m->disk->layers.open, m->child->link))
-                return error_set(
-                        m->err, -EIO,
+                return error_set_about(
+                        m->err, -EIO, ABOUT(.guest = c->id),
                         MSG(GUEST_MERGE_SNAPSHOT_FAILED, "guest %s: the merge of snapshot '%s' failed: %s"), c->id,
                         c->name,
                         m->status.error

@@ -32,6 +32,7 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/inventory.h"
 #include "modules/snapshot/snapshot.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -250,9 +251,9 @@ static int check_stopped(Job *j, const char *volid, struct storaged_error *err)
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = volid }, &running, err));
         INVENTORY_EACH (g, &running)
                 if (g->is_running && guest_find_disk_ref(g, volid))
-                        return error_set(err, -EBUSY,
-                                         MSG(GUEST_STILL_RUNS_VOLUME, "guest %s still runs on volume '%s'"), g->id,
-                                         volid);
+                        return error_set_about(err, -EBUSY, ABOUT(.guest = g->id, .volume = volid),
+                                               MSG(GUEST_STILL_RUNS_VOLUME, "guest %s still runs on volume '%s'"),
+                                               g->id, volid);
         return 0;
 }
 
@@ -333,7 +334,7 @@ static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *
         r = end_state(j, m, true, &why);
         if (has_refused_snapshot(r, &why) && find_storage_to_empty(job_get_core(j), m->volume, &volname))
                 return finish_by_emptying(j, m, err);
-        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+        return r < 0 ? error_quote(err, r, &why, "%s", why.text) : 0;
 }
 
 /*
@@ -395,7 +396,7 @@ static int finish_own(Job *j, enum volume_move_phase phase, struct storaged_erro
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (m->state == phase && str_eq(m->last, m->volume) && finish_guest(j, &states, m, &why) < 0)
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
         }
         return r;
 }

@@ -17,6 +17,7 @@
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/name-conflict.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -73,24 +74,26 @@ static int check_guest(const Job *j, const Command *c, struct storaged_error *er
                                  MSG(GUEST_VOLUME_JUST_STOPPED, "the guest of volume '%s' has just stopped: try again"),
                                  c->request.volid);
         if (!g)
-                return error_set(err, -ENOENT,
-                                 MSG(NODE_HAS_NO_GUEST_SEE, "node %s has no guest '%s': see `pvesm guest list`"),
-                                 job_get_core(j)->node, c->request.guest);
+                return error_set_about(err, -ENOENT, ABOUT(.guest = c->request.guest),
+                                       MSG(NODE_HAS_NO_GUEST_SEE, "node %s has no guest '%s': see `pvesm guest list`"),
+                                       job_get_core(j)->node, c->request.guest);
         if (g->owner == GUEST_PVE)
-                return error_set(err, -EBUSY, MSG(GUEST_BELONGS_PVE, "guest %s belongs to Proxmox VE: use `%s %s %s`"),
-                                 g->id, g->is_container ? "pct" : "qm", verbs[action], g->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                                       MSG(GUEST_BELONGS_PVE, "guest %s belongs to Proxmox VE: use `%s %s %s`"), g->id,
+                                       g->is_container ? "pct" : "qm", verbs[action], g->id);
         if (g->is_running && action == SNAPSHOT_ROLLBACK)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = g->id),
                         MSG(GUEST_RUNNING_STOP_BEFORE_ROLLBACK, "guest %s is running: stop it before a rollback"),
                         g->id);
         if (g->problem)
-                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id, g->problem);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id), MSG(ON_GUEST, "guest %s: %s"), g->id,
+                                       g->problem);
         if (!g->is_running || action == SNAPSHOT_LIST)
                 return 0;
         if (is_pinned(j, c) || g->pid == 0)
-                return error_set(err, -EBUSY, MSG(ON_GUEST, "guest %s: %s"), g->id,
-                                 g->pinned ?: MSG(PROCESS_NOT_FOUND, "its process was not found: try again"));
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id), MSG(ON_GUEST, "guest %s: %s"), g->id,
+                                       g->pinned ?: MSG(PROCESS_NOT_FOUND, "its process was not found: try again"));
         return 0;
 }
 
@@ -163,9 +166,9 @@ static int check_other_guests(Job *j, const Command *c, struct storaged_error *e
         TRY(job_guests_recorded(j, &recorded, err));
         VEC_EACH (n, &c->disk_refs)
                 if (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n))
-                        return error_set(
-                                err, -EBUSY, MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, (*n)->slot,
-                                (*n)->volid,
+                        return error_set_about(
+                                err, -EBUSY, ABOUT(.guest = c->found->id),
+                                MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, (*n)->slot, (*n)->volid,
                                 MSG(ALSO_DISK_ANOTHER_GUEST,
                                     "is also a disk of another guest: use the snapshots of its volumes instead"));
         return 0;
@@ -176,8 +179,9 @@ static int add_disk(Job *j, Command *c, const DiskRef *n, struct storaged_error 
         const char *why = find_disk_problem(j, c, n), *name = n->volid ?: n->path;
 
         if (why)
-                return error_set(err, -EBUSY, MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, n->slot,
-                                 name ?: "?", why);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = c->found->id),
+                                       MSG(GUEST_DISK, "guest %s: its disk %s (%s) %s"), c->found->id, n->slot,
+                                       name ?: "?", why);
         if (!n->volid)
                 return 0;
         VEC_APPEND(&c->disk_refs, n);
@@ -195,15 +199,16 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
         }
         assert(c->change->disks.n == c->disk_refs.n);
         if (c->disk_refs.n == 0 && c->request.volid)
-                return error_set(
-                        err, -EBUSY,
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = c->found->id, .volume = c->request.volid),
                         MSG(GUEST_USES_VOLUME,
                             "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first"),
                         c->found->id, c->request.volid);
         if (c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
-                return error_set(err, -ENOENT,
-                                 MSG(GUEST_NO_WRITABLE_DISK_STORAGE, "guest %s has no writable disk on any storage"),
-                                 c->found->id);
+                return error_set_about(
+                        err, -ENOENT, ABOUT(.guest = c->found->id),
+                        MSG(GUEST_NO_WRITABLE_DISK_STORAGE, "guest %s has no writable disk on any storage"),
+                        c->found->id);
         return check_other_guests(j, c, err);
 }
 
@@ -259,11 +264,11 @@ static int check_name(const Command *c, struct storaged_error *err)
                 return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id,
                                        c->request.name);
         if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
-                return error_set(err, -EBUSY,
-                                 "guest %s: " MSG(NOT_ALL_DISKS_SNAPSHOT,
-                                                  "not all its disks have the snapshot '%s': roll "
-                                                  "single volumes back with `pvesm snapshot rollback`"),
-                                 id, c->request.name);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = id),
+                                       "guest %s: " MSG(NOT_ALL_DISKS_SNAPSHOT,
+                                                        "not all its disks have the snapshot '%s': roll "
+                                                        "single volumes back with `pvesm snapshot rollback`"),
+                                       id, c->request.name);
         return 0;
 }
 
@@ -566,14 +571,15 @@ static int refuse_unseen(Job *j, const char *name, struct storaged_error *err)
                 job_stranded_collect(j, &stranded, &ignored) < 0 ? NULL : inventory_find_named(&stranded, name);
 
         if (!g)
-                return error_set(err, -ENOENT,
-                                 MSG(NO_NODE_ANSWERS_GUEST,
-                                     "no node that answers has a guest '%s': see `pvesm guest list --all`"),
-                                 name);
-        return error_set(err, -ENOENT,
-                         MSG(GUEST_OFFLINE_NODE, "guest '%s' is on the offline node '%s': to start it on another node, "
-                                                 "run `pvesm guest recover %s`"),
-                         name, g->node, word ?: "GUEST");
+                return error_set_about(err, -ENOENT, ABOUT(.guest = name),
+                                       MSG(NO_NODE_ANSWERS_GUEST,
+                                           "no node that answers has a guest '%s': see `pvesm guest list --all`"),
+                                       name);
+        return error_set_about(err, -ENOENT, ABOUT(.guest = name, .node = g->node),
+                               MSG(GUEST_OFFLINE_NODE,
+                                   "guest '%s' is on the offline node '%s': to start it on another node, "
+                                   "run `pvesm guest recover %s`"),
+                               name, g->node, word ?: "GUEST");
 }
 
 int job_snapshot_locate_guest(Job *j, const char *guest, json_object **ret, struct storaged_error *err)

@@ -19,6 +19,7 @@
 #include "core/volume/state.h"
 #include "modules/guest/inventory.h"
 #include "modules/thin/temp-extension.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -70,10 +71,11 @@ static int check_guest_locks(const Inventory *guests, const char *volid, struct 
                         g->lock && (str_skip(g->lock, "snapshot") || str_eq(g->lock, "rollback"));
 
                 if (changes_snapshots && guest_find_drive(g, volid))
-                        return error_set(err, -EBUSY,
-                                         MSG(INFLATE_GUEST_LOCKED, "volume '%s' belongs to guest %s, which is locked "
-                                                                   "(%s): try again when that has ended"),
-                                         volid, g->id, g->lock);
+                        return error_set_about(err, -EBUSY, ABOUT(.volume = volid, .guest = g->id),
+                                               MSG(INFLATE_GUEST_LOCKED,
+                                                   "volume '%s' belongs to guest %s, which is locked "
+                                                   "(%s): try again when that has ended"),
+                                               volid, g->id, g->lock);
         }
         return 0;
 }
@@ -98,10 +100,11 @@ static int check_node(const Core *c, const VolumeRecords *v, const Inventory *gu
                                                              "bring that node back, or recover its guest first"),
                                  v->volid, holder);
         if (user && !str_eq(user->node, c->node))
-                return error_set(err, -EBUSY,
-                                 MSG(INFLATE_USED_WITHOUT_LEASE, "guest %s on node '%s' may use volume '%s' without a "
-                                                                 "lease: run the command on that node"),
-                                 user->id, user->node, v->volid);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = user->id, .node = user->node, .volume = v->volid),
+                                       MSG(INFLATE_USED_WITHOUT_LEASE,
+                                           "guest %s on node '%s' may use volume '%s' without a "
+                                           "lease: run the command on that node"),
+                                       user->id, user->node, v->volid);
         return 0;
 }
 
@@ -188,11 +191,12 @@ static int check_obstacles(json_object *plan, struct storaged_error *err)
 {
         JSON_EACH (disk, json_get(plan, "disks")) {
                 const char *obstacle = json_get_string(disk, "reason"), *command = json_get_string(disk, "remedy");
+                const ErrorObjects about = { .volume = json_get_string(disk, "volid") };
 
                 if (obstacle && command)
-                        return error_set(err, -EBUSY, "%s: `%s`", obstacle, command);
+                        return error_set_about(err, -EBUSY, &about, "%s: `%s`", obstacle, command);
                 if (obstacle)
-                        return error_set(err, -EBUSY, "%s", obstacle);
+                        return error_set_about(err, -EBUSY, &about, "%s", obstacle);
         }
         return 0;
 }
@@ -269,7 +273,7 @@ int job_inflate_plan(Job *j, const char *storage, const char *volname, json_obje
                  J_VALUE("warnings",
                          volname ? json_array() : list_warnings(config_find(c->config, storage), has_images)));
         if (inflate_check_plan(c, storage, plan, &why) < 0)
-                JSON_SET(plan, J_STRING("error", why.text));
+                JSON_SET(plan, J_STRING("error", why.text), J_VALUE("error_objects", error_objects_to_json(&why)));
         *ret = TAKE(plan);
         return 0;
 }

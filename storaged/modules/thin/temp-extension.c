@@ -35,6 +35,7 @@
 #include "modules/thin/module-state.h"
 #include "modules/thin/record-kinds.h"
 #include "modules/thin/thin.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -432,7 +433,7 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
                 int r = collect(j, temp_extension->data, &why);
 
                 if (r != 0 && result >= 0)
-                        result = r < 0 ? error_set(err, r, "%s", why.text) : r;
+                        result = r < 0 ? error_quote(err, r, &why, "%s", why.text) : r;
         }
         return result;
 }

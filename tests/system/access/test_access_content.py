@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Every way to put content on a storage, or to change a guest's disks, takes the same privileges."""
+import errno
 import os
 import re
 import subprocess
 from pathlib import Path
+from urllib.parse import quote
 
 from tests.lib.api.accounts import AccessTest, append
 from tests.lib.base.harness import main, wait_until
@@ -97,6 +99,21 @@ class Content(AccessTest):
         listed = [row["volid"] for row in ann.get("/nodes/n1/storage/own/content")]
         self.assertEqual((disk in listed, other in listed), (False, True))
         self.assertEqual([ann.request("GET", "/nodes/n1/storage/own/holders", {"volume": v}).status for v in (disk, other)], [403, 200])
+
+    def test_an_error_has_its_objects_unless_one_is_hidden(self):
+        disk = self.d.alloc("own", 100)
+        for folder in "etc", "run":
+            os.makedirs(f"{self.root}/{folder}/libvirt/qemu")
+        with open(self.root + "/etc/libvirt/qemu/pay+roll.xml", "w", encoding="utf-8") as f:
+            f.write(f"<domain><name>pay+roll</name><devices><disk><source file='{self.d.path(disk)}'/><target dev='vda'/></disk></devices></domain>")
+        ann, bob = self.account("ann", "/ Administrator"), self.account("bob", "/storage PVEDatastoreAdmin", "/vms NoAccess", "/vms/pay PVEAuditor")
+        url = ann.at("own", "/content/" + quote(disk, safe=""))
+        body = ann.request("DELETE", url, {"sync": 1}).json
+        self.assertEqual((body["objects"], body["errno"]), ({"guest": "pay+roll", "storage": "own", "volume": disk, "node": "n1"}, errno.EBUSY))
+        self.assertEqual(ann.wait_task(ann.delete(url))["error-objects"]["guest"], "pay+roll")
+        for shown in bob.request("DELETE", url, {"sync": 1}).json, bob.wait_task(bob.delete(url)):
+            self.assertIn("that you may not see", str(shown))
+            self.assertNotIn("roll", str(shown))
 
     def test_rights_on_one_guest_suffice_by_its_name(self):
         for vmid, name in (100, "books"), (101, "wiki"):

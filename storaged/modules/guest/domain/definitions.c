@@ -23,6 +23,7 @@
 #include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
@@ -150,11 +151,12 @@ static int recall_guest(Guest *g, const Inventory *published, const char *doomed
                 if (r < 0)
                         return error_oom(err);
                 if (r == 0 && doomed && may_be_built_on(g, n, doomed))
-                        return error_set(err, -EBUSY,
-                                         MSG(CANNOT_TELL_WHETHER_GUEST_NEEDS,
-                                             "can't tell whether guest %s needs '%s', because the storage of its disk "
-                                             "%s does not answer: try again when it is back"),
-                                         g->id, doomed, n->path);
+                        return error_set_about(
+                                err, -EBUSY, ABOUT(.guest = g->id),
+                                MSG(CANNOT_TELL_WHETHER_GUEST_NEEDS,
+                                    "can't tell whether guest %s needs '%s', because the storage of its disk "
+                                    "%s does not answer: try again when it is back"),
+                                g->id, doomed, n->path);
                 n->is_unresolved = false;
         }
         return 0;

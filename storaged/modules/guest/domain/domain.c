@@ -10,6 +10,7 @@
 #include "core/module.h"
 #include "modules/guest/agent.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 
 static const char *const ends[] = {
@@ -212,7 +213,9 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
         keyrings = xasprintf("%s/priv/ceph", job_get_core(j)->paths.cluster);
         JSON_SET(all, J_STRING("keyrings", keyrings), J_STRING("name", name));
         r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
-        return r < 0 && name ? error_set(err, r, MSG(ON_GUEST, "guest %s: %s"), name, why.text) : r;
+        return r < 0 && name
+                       ? error_set_about(err, r, ABOUT(.guest = name), MSG(ON_GUEST, "guest %s: %s"), name, why.text)
+                       : r;
 }
 
 static int fetch(Job *j, const char *op, const char *name, Domain *ret, struct storaged_error *err)
@@ -268,9 +271,9 @@ int job_domain_lock_disks(Job *j, const Guest *g, ClusterLock **ret, struct stor
         (void) snprintf(lock, sizeof(lock), "disks-%s", g->uuid ?: "");
         r = job_lock(j, lock, true, LOCK_WAIT_USEC, ret, err);
         if (r == -ETIMEDOUT)
-                return error_set(err, -EBUSY,
-                                 MSG(TASK_WORKS_ON_GUEST_DISKS,
-                                     "another task is working on the disks of guest %s: see `pvesm task list`"),
-                                 g->id);
+                return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                                       MSG(TASK_WORKS_ON_GUEST_DISKS,
+                                           "another task is working on the disks of guest %s: see `pvesm task list`"),
+                                       g->id);
         return r;
 }

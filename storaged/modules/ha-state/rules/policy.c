@@ -10,8 +10,12 @@
 #include "base/macro.h"
 #include "base/try.h"
 
-#define ignore_rule(p, s, format, ...) \
-        ignored_add(&(p)->ignored[HA_FILE_RULES], (s)->line, "rule '%s' is ignored: " format, (s)->id, __VA_ARGS__)
+#define ignore_rule(p, s, format, ...)                                                                         \
+        ({                                                                                                     \
+                VEC_APPEND(&(p)->ignored_rules, (s)->line);                                                    \
+                ignored_add(&(p)->ignored[HA_FILE_RULES], (s)->line, "rule '%s' is ignored: " format, (s)->id, \
+                            __VA_ARGS__);                                                                      \
+        })
 
 typedef VEC(int) Indexes;
 
@@ -278,6 +282,7 @@ void ha_policy_deinit(HaPolicy *p)
         }
         for (size_t i = 0; i < HA_FILE_MAX; i++)
                 ignored_deinit(&p->ignored[i]);
+        VEC_DEINIT(&p->ignored_rules);
         free(p->resources);
         free(p->bundles);
         free(p->rules);

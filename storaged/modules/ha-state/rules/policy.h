@@ -59,6 +59,7 @@ typedef struct HaPolicy {
         HaNodeRule *rules;
         /* the lines that the policy ignores, besides those that the parser ignores */
         IgnoredLines ignored[HA_FILE_MAX];
+        VEC(unsigned) ignored_rules; /* the first lines of the rules that are ignored as a whole */
 } HaPolicy;
 
 /*

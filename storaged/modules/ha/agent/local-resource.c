@@ -30,6 +30,7 @@
 #include "modules/ha/agent/fitness.h"
 #include "modules/ha/module-state.h"
 #include "modules/migration/migration.h"
+#include "wire/error-objects.h"
 
 #define RETRY_USEC (2 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
@@ -325,7 +326,7 @@ static int identify(Job *j, LocalResource *r, struct storaged_error *err)
         int n = job_ha_identify(j, r->guest.id, r->guest.name, r->role.is_owner ? &r->record : NULL, &why);
 
         if (n < 0)
-                return str_eq(uuid.text, r->inspection.uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+                return str_eq(uuid.text, r->inspection.uuid.text) ? 0 : error_quote(err, n, &why, "%s", why.text);
         if (n == HA_IDENTITY_NAME_CONFLICT && writes_to_guest(j, r))
                 n = HA_IDENTITY_COPY;
         r->inspection.uuid = uuid;

@@ -17,6 +17,7 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/ha/admin.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 
 static bool has_uuid(const Core *c, const char *name, const char *uuid)
 {
@@ -74,7 +75,8 @@ static int rename_definition(Job *j, const LocalResource *r, const char *name, s
         was_agreed = str_eq(agreed, owner.definition.xml);
         renamed = copy_with_name(owner.definition.xml, local);
         if (!renamed)
-                return error_set(err, -EAGAIN, MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
+                return error_set_about(err, -EAGAIN, ABOUT(.guest = name),
+                                       MSG(GUEST_NO_LONGER_DEFINED, "guest %s is no longer defined"), name);
         TRY(job_domain_publish_name(j, &owner, name, renamed, err));
         TRY(job_ha_ownership_link(j, &owner, renamed, err));
         if (!was_agreed)

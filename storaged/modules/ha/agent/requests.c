@@ -17,6 +17,7 @@
 #include "modules/ha/manager/presence.h"
 #include "modules/ha/module-state.h"
 #include "modules/migration/migration.h"
+#include "wire/error-objects.h"
 
 #define SERVICE ".service"
 #define AGENT_WAIT_USEC (5 * USEC_PER_SEC)
@@ -220,9 +221,9 @@ static int request_migration(Job *j, const char *name, const char *target, struc
 
         TRY(job_ha_store_load_one(j, name, &s, &i, err));
         if (i == HA_NONE)
-                return error_set(err, -EAGAIN,
-                                 MSG(GUEST_NO_LONGER_HA_RESOURCE, "guest %s is no longer an HA resource: try again"),
-                                 name);
+                return error_set_about(
+                        err, -EAGAIN, ABOUT(.guest = name),
+                        MSG(GUEST_NO_LONGER_HA_RESOURCE, "guest %s is no longer an HA resource: try again"), name);
         job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
         return job_ha_move(j, s.policy.resources[i].section->id, target, true, &answer, err);
 }

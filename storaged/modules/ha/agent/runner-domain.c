@@ -19,6 +19,7 @@
 #include "modules/ha-state/definition.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/store.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
@@ -63,7 +64,8 @@ static int check(Job *j, const HaGuest *g, const Portable *p, struct storaged_er
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (portable_check(p, &why) < 0 || job_domain_try_firmware(j, p->domain.xml, &why) < 0)
-                return error_set(err, -EINVAL, MSG(CANNOT_FAIL_OVER, "%s can't fail over: %s"), g->id, why.text);
+                return error_quote(err, -EINVAL, &why, MSG(CANNOT_FAIL_OVER, "%s can't fail over: %s"), g->id,
+                                   why.text);
         return 0;
 }
 

@@ -21,6 +21,7 @@
 #include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/state.h"
 #include "wire/command-name.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
@@ -187,8 +188,8 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
         s->delivery->n_sent += r >= 0;
         s->delivery->n_failed += r < 0;
         note_result(s->delivery, name, r);
-        return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, MSG(CANNOT_NOTIFY, "can't notify '%s': %s"), name,
-                                 why.text)
+        return r < 0 ? error_quote(err, r == -ECANCELED ? r : -EIO, &why, MSG(CANNOT_NOTIFY, "can't notify '%s': %s"),
+                                   name, why.text)
                      : 0;
 }
 

@@ -17,6 +17,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/move/move.h"
 #include "wire/command-name.h"
+#include "wire/error-objects.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
@@ -187,13 +188,16 @@ static int judge_other_guest(const Start *s, const DiskRef *ours, const Guest *o
         if (!theirs->is_written)
                 return 0;
         if (!ours->is_shareable)
-                return error_set(err, -EBUSY, "guest %s on node '%s' is writing to volume '%s': stop that guest first",
-                                 other->id, other->node, ours->volid);
+                return error_set_about(err, -EBUSY,
+                                       ABOUT(.guest = other->id, .node = other->node, .volume = ours->volid),
+                                       "guest %s on node '%s' is writing to volume '%s': stop that guest first",
+                                       other->id, other->node, ours->volid);
         if (claims_alone(s, other, v))
-                return error_set(err, -EBUSY,
-                                 "guest %s on node '%s' is writing to volume '%s', and does not share it. If both "
-                                 "guests coordinate their writes, run `pvesm shared-volume add %s`",
-                                 other->id, other->node, ours->volid, command_name_argument(ours->volid, "VOLUME"));
+                return error_set_about(
+                        err, -EBUSY, ABOUT(.guest = other->id, .node = other->node, .volume = ours->volid),
+                        "guest %s on node '%s' is writing to volume '%s', and does not share it. If both "
+                        "guests coordinate their writes, run `pvesm shared-volume add %s`",
+                        other->id, other->node, ours->volid, command_name_argument(ours->volid, "VOLUME"));
         return 0;
 }
 

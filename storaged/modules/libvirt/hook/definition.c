@@ -7,6 +7,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
 #include "modules/move/old-file.h"
+#include "wire/error-objects.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -119,7 +120,7 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
                  */
                 const bool is_tolerated = r == -EOPNOTSUPP || (!hook_error_may_pass(r) && strchr(n->volid, '/'));
                 if (r < 0 && !is_tolerated)
-                        return error_set(err, r, "%s", why.text);
+                        return error_quote(err, r, &why, "%s", why.text);
                 r = r < 0 ? 0 : compare_layers(j, d, n, chain, err);
                 if (r != 0)
                         return r;

@@ -11,6 +11,7 @@
 #include "core/job/record.h"
 #include "modules/libvirt/record-kinds.h"
 #include "modules/migration/traces.h"
+#include "wire/error-objects.h"
 #include "wire/json-struct.h"
 
 static const char *const operations[HOOK_OPERATION_MAX] = { "migrate",   "restore", "prepare", "started",
@@ -124,7 +125,7 @@ static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
                         continue;
                 strlist_append(&failed, e.uuid);
                 if (!uuid || str_eq(uuid, e.uuid))
-                        r = error_set(err, why.code, "%s", why.text);
+                        r = error_quote(err, why.code, &why, "%s", why.text);
         }
         return r;
 }

@@ -42,6 +42,7 @@
 #include "modules/migration/traces.h"
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -269,7 +270,7 @@ static int try_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
                 int n = with_records(j, h, fn, v, &why);
 
                 if (n < 0 && hook_error_may_pass(n))
-                        r = error_set(err, n, "%s", why.text);
+                        r = error_quote(err, n, &why, "%s", why.text);
                 else if (n < 0 && warn(h, why.text, err) < 0)
                         return -ENOMEM;
         }
@@ -465,8 +466,9 @@ static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct stor
         if (r != -EBUSY || !is_base_device(v))
                 return r;
         why = *err;
-        return error_set(err, r, "%.600s. If it is only the base of clones, run `pvesm shared-volume add %s` there",
-                         why.text, command_name_argument(v->volid, "VOLUME"));
+        return error_quote(err, r, &why,
+                           "%.600s. If it is only the base of clones, run `pvesm shared-volume add %s` there", why.text,
+                           command_name_argument(v->volid, "VOLUME"));
 }
 
 /* Activates all volumes, or none if the start is refused. */
@@ -646,8 +648,8 @@ static void queue_start(const Hook *h, struct storaged_error *refusal)
         if (!has_lacked_quorum || !is_plain_start(h) || ha_agent_is_starting(h->core, h->event.name))
                 return;
         if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
-                (void) error_set(
-                        refusal, why.code,
+                (void) error_quote(
+                        refusal, why.code, &why,
                         MSG(START_QUEUED_UNTIL_QUORUM,
                             "%.700s. The start is queued until there is quorum, and the guest will then run even if "
                             "you asked for a paused start or a snapshot; `pvesm guest stop` cancels it"),

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "modules/guest/inventory.h"
 #include "modules/san/lun/lun.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
@@ -97,8 +98,8 @@ int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struc
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g)
                         if (is_affected(n, lun, json_get(json_get(lun, "nodes"), g->node), change))
-                                return error_set(
-                                        err, -EBUSY,
+                                return error_set_about(
+                                        err, -EBUSY, ABOUT(.guest = g->id, .node = g->node),
                                         PUBLIC_MSG(
                                                 LUN_OF_GUEST,
                                                 "LUN %s is %s of guest %s on node %s: remove it from the guest first",

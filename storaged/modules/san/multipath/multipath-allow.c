@@ -25,6 +25,7 @@
 #include "modules/san/multipath/multipath-config.h"
 #include "modules/san/multipath/multipath-pve.h"
 #include "modules/san/multipath/multipath-text.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -138,9 +139,9 @@ static int check(Job *j, const Allow *a, struct storaged_error *err)
         TRY(multipath_text_read_cfg("multipath.cfg", a->text.data, a->text.len, &text, err));
         arg.value = text;
         r = job_act_here(j, &call, NULL, &why);
-        return r < 0 ? error_set(err, r,
-                                 MSG(CORRECT_FIRST_NOTHING_CHANGED, "%.800s; correct %s first, nothing was changed"),
-                                 why.text, a->path)
+        return r < 0 ? error_quote(err, r, &why,
+                                   MSG(CORRECT_FIRST_NOTHING_CHANGED, "%.800s; correct %s first, nothing was changed"),
+                                   why.text, a->path)
                      : 0;
 }
 

@@ -15,6 +15,7 @@
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
 #include "modules/san/vg/vg.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 
 typedef struct Accept {
@@ -41,10 +42,10 @@ static int find_luns_in_use(Job *j, Accept *a, struct storaged_error *err)
                 json_object *volume, *lun;
 
                 if (!one->data)
-                        return error_set(err, -EAGAIN,
-                                         MSG(NODE_CANNOT_TELL_VOLUMES_ACTIVE,
-                                             "node %s can't tell which volumes of \"%s\" are active: %.700s"),
-                                         one->node, a->call->vg, one->err.text);
+                        return error_quote(err, -EAGAIN, &one->err,
+                                           MSG(NODE_CANNOT_TELL_VOLUMES_ACTIVE,
+                                               "node %s can't tell which volumes of \"%s\" are active: %.700s"),
+                                           one->node, a->call->vg, one->err.text);
                 for (size_t i = 0; (volume = json_get_row(json_get(one->data, "active"), i)); i++) {
                         if (!json_get(volume, "luns") && !json_get(volume, "error"))
                                 return error_set(err, -EBUSY,

@@ -24,6 +24,7 @@
 #include "modules/guest/in-use.h"
 #include "modules/san/record-kinds.h"
 #include "modules/san/vg/vg.h"
+#include "wire/error-objects.h"
 #include "wire/volname.h"
 
 /*
@@ -232,14 +233,15 @@ static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storag
         int r = job_act(j, &a, &answers, &why);
 
         if (r < 0 && answers.n == 0)
-                return error_set(err, r, "%s", why.text);
+                return error_quote(err, r, &why, "%s", why.text);
         VEC_EACH (one, &answers) {
                 if (one->err.code < 0 && vg_is_used_on(job_get_core(j)->config, vg, one->node))
-                        return error_set(err, -EAGAIN,
-                                         MSG(NODE_CANNOT_TELL_VOLUMES_MOUNTS,
-                                             "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
-                                             "upgrade that node first"),
-                                         one->node, vg, one->err.text);
+                        return error_quote(
+                                err, -EAGAIN, &one->err,
+                                MSG(NODE_CANNOT_TELL_VOLUMES_MOUNTS,
+                                    "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
+                                    "upgrade that node first"),
+                                one->node, vg, one->err.text);
                 if (one->err.code < 0)
                         job_log(j,
                                 "warning: node %s was not checked (%s): if it mounts a volume of \"%s\", repeat this "
@@ -332,11 +334,11 @@ int vg_protect_clear_for_unmanage(Job *j, const char *storage, bool is_forced, s
         if (r >= 0)
                 return 0;
         if (!is_forced)
-                return error_set(err, r,
-                                 MSG(STAYS_MANAGED_BECAUSE_DISKS_KEEP,
-                                     "storage '%s' stays managed, because its disks keep the activation-skip flag "
-                                     "(%.700s): remove the cause, or use --force"),
-                                 storage, why.text);
+                return error_quote(err, r, &why,
+                                   MSG(STAYS_MANAGED_BECAUSE_DISKS_KEEP,
+                                       "storage '%s' stays managed, because its disks keep the activation-skip flag "
+                                       "(%.700s): remove the cause, or use --force"),
+                                   storage, why.text);
         job_log(j, "warning: its guests can't start until you run `pvesm vg protect %s --off 1`: %s", vg, why.text);
         return job_record_remove(j, &activation_skip_record_kind, storage, NULL, err);
 }

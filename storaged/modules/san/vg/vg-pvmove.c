@@ -15,6 +15,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/inventory.h"
 #include "modules/san/module-state.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -49,7 +50,7 @@ static int is_running(Job *j, const char *vg, struct storaged_error *err)
         TRY(job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err));
         for (const NodeAnswer *a = answers.items; a < answers.items + answers.n; a++) {
                 if (!a->data)
-                        r = error_set(err, -EHOSTDOWN, "%s", a->err.text);
+                        r = error_quote(err, -EHOSTDOWN, &a->err, "%s", a->err.text);
                 JSON_EACH (row, json_get(a->data, "active"))
                         if (str_skip(json_get_string(row, "lv") ?: "", MIRROR_PREFIX))
                                 return 1;
@@ -119,7 +120,7 @@ static int examine_all(Job *j, void *data, struct storaged_error *err)
                 int r = examine(j, *id, &why);
 
                 if (r < 0)
-                        result = error_set(err, r, "%s", why.text);
+                        result = error_quote(err, r, &why, "%s", why.text);
                 else if (r > 0 && result == 0)
                         result = BACKGROUND_E_AGAIN;
         }

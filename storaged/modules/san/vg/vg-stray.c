@@ -19,6 +19,7 @@
 #include "modules/san/module-state.h"
 #include "modules/san/record-kinds.h"
 #include "modules/san/vg/vg-missed.h"
+#include "wire/error-objects.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -132,7 +133,7 @@ static int examine_all(Job *j, void *data, struct storaged_error *err)
                 int r = examine(j, *id, &why);
 
                 if (r < 0)
-                        result = error_set(err, r, "%s", why.text);
+                        result = error_quote(err, r, &why, "%s", why.text);
                 else if (r > 0 && result == 0)
                         result = BACKGROUND_E_AGAIN;
         }

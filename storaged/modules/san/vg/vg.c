@@ -34,6 +34,7 @@
 #include "modules/san/vg/host-id.h"
 #include "modules/san/vg/vg-map.h"
 #include "modules/san/vg/vg-protect.h"
+#include "wire/error-objects.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
@@ -73,11 +74,11 @@ static int act(Job *j, const Vg *v, JobAction *a, Answers *ret, struct storaged_
         for (size_t i = 0; i < ret->n; i++) {
                 const NodeAnswer *answer = &ret->items[i];
 
-                if (answer->err.code < 0 && !str_skip(answer->err.text, "node "))
-                        return error_set(err, r, PUBLIC_MSG(ON_NODE, "node %s: %.900s", node, reason), answer->node,
-                                         answer->err.text);
-                if (answer->err.code < 0)
+                if (answer->err.code < 0) {
+                        *err = answer->err;
+                        (void) error_name_node(err, answer->node);
                         break;
+                }
         }
         return r;
 }

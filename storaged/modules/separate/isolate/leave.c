@@ -21,6 +21,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 #include "modules/separate/isolate/tree.h"
+#include "wire/error-objects.h"
 
 #define FILE_LOCAL "/var/lib/storaged/clusterfs/local"
 #define FILE_KEPT_CONF DIR_UNDO_NODE "/corosync.conf"
@@ -189,8 +190,8 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
         if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
                 return job_member_remove_dir(j, DIR_UNDO_NODE, err);
         TRY(follow(j, &isolate_way_out, err));
-        return error_set(
-                err, -EHOSTDOWN,
+        return error_quote(
+                err, -EHOSTDOWN, &why,
                 MSG(CLUSTER_NOT_TAKE_NODE_BACK, "the cluster did not take node '%s' back, so it runs alone again: %s"),
                 node, why.text);
 }
