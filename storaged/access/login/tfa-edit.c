@@ -177,8 +177,8 @@ static int update(json_object *factors, const void *data, struct storaged_error 
                         MSG(RECOVERY_KEYS_CAN_ONLY_ADDED, "recovery keys can only be added and removed"));
         if (!entry)
                 return fail_missing(change->id, err);
-        if (change->enable >= 0)
-                JSON_SET(entry, J_BOOLEAN("enable", change->enable));
+        if (change->sets_enabled)
+                JSON_SET(entry, J_BOOLEAN("enable", change->is_enabled));
         JSON_SET(entry, J_STRING("description", change->description));
         return 0;
 }

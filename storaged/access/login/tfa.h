@@ -19,7 +19,7 @@ typedef struct TfaChange {
         const char *id;          /* the factor to update or remove; NULL removes all */
         const char *uri, *code;  /* a new TOTP key and its current code; NULL adds recovery keys */
         const char *description; /* may be NULL */
-        int enable;              /* negative: unchanged */
+        bool is_enabled, sets_enabled;
 } TfaChange;
 
 /* Adds a second factor. *ret gets {"id", "recovery": [KEY]}. */

@@ -3,6 +3,7 @@
 #include "access/access.h"
 #include "access/login/domains.h"
 #include "access/login/realm.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -24,9 +25,8 @@ static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
                   .description = "Whether the case of user names matters; default 1." },                               \
                 { .name = "cert", .flags = PARAM_EMPTY, .description = "File with a client certificate." },            \
                 { .name = "certkey", .flags = PARAM_EMPTY, .description = "File with the key of that certificate." },  \
-                { .name = "check-connection",                                                                          \
-                  .type = PARAM_BOOLEAN,                                                                               \
-                  .description = "Connect and bind before saving." },                                                  \
+                OPTION(RealmChange, checks_connection, "check-connection", PARAM_BOOLEAN,                              \
+                       "Connect and bind before saving."),                                                             \
                 { .name = "comment", .flags = PARAM_EMPTY, .description = "Shown in the login form." },                \
                 { .name = "default",                                                                                   \
                   .type = PARAM_BOOLEAN,                                                                               \
@@ -47,7 +47,8 @@ static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
                   .type = PARAM_ENUM,                                                                                  \
                   .values = modes,                                                                                     \
                   .description = "Protocol. A new realm gets ldaps, or ldap+starttls with port 389." },                \
-                { .name = "password", .flags = PARAM_EMPTY, .description = "The password of bind_dn." },               \
+                OPTION(RealmChange, password, "password", PARAM_STRING, "The password of bind_dn.",                    \
+                       .flags = PARAM_EMPTY),                                                                          \
                 { .name = "port",                                                                                      \
                   .type = PARAM_INTEGER,                                                                               \
                   .min = 1,                                                                                            \
@@ -170,15 +171,12 @@ static int run_change(Job *j, Request *r, json_object **ret, struct storaged_err
         AUTO_JSON *given = json_empty_object();
         RealmChange change = {
                 .name = request_get(r, "realm"),
-                .type = request_get(r, "type"),
                 .options = given,
-                .password = request_get(r, "password"),
-                .digest = request_get(r, "digest"),
-                .checks_connection = params_get_bool(&r->params, "check-connection", false),
                 .may_reuse_password = str_eq(r->user, ROOT_USER),
         };
 
         (void) ret;
+        PARAMS_DECODE(&r->params, r->route->params, RealmChange, &change);
         TRY(collect(r, options, given));
         TRY(collect_deleted(r, &change, err));
         json_object_object_del(given, "password");
@@ -215,18 +213,16 @@ static int run_sync(Job *j, Request *r, json_object **ret, struct storaged_error
 
 static const ParamSpec add_params[] = {
         { .name = "realm", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of the realm." },
-        { .name = "type",
-          .type = PARAM_ENUM,
-          .flags = PARAM_REQUIRED,
-          .values = (const char *const[]) { "ldap", "ad", NULL },
-          .description = "LDAP or Active Directory." },
+        OPTION(RealmChange, type, "type", PARAM_ENUM, "LDAP or Active Directory.", .flags = PARAM_REQUIRED,
+               .values = (const char *const[]) { "ldap", "ad", NULL }),
         OPTIONS,
         { 0 },
 };
 
 static const ParamSpec update_params[] = {
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to remove." },
-        { .name = "digest", .max_length = 64, .description = "Refuse the change if domains.cfg has another digest." },
+        OPTION(RealmChange, digest, "digest", PARAM_STRING, "Refuse the change if domains.cfg has another digest.",
+               .max_length = 64),
         OPTIONS,
         { 0 },
 };

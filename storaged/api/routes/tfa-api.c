@@ -4,6 +4,7 @@
 #include "access/login.h"
 #include "access/login/factors.h"
 #include "access/login/tfa.h"
+#include "api/params-decode.h"
 #include "api/routes/login-api.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -78,15 +79,10 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
         static const char *const done[] = { [TFA_ADD] = "added", [TFA_UPDATE] = "changed", [TFA_REMOVE] = "removed" };
         const Request *r = data;
         const char *userid = request_get(r, "userid");
-        const TfaChange change = {
-                .id = request_get(r, "id"),
-                .uri = request_get(r, "totp"),
-                .code = request_get(r, "value"),
-                .description = request_get(r, "description"),
-                .enable = request_get(r, "enable") ? params_get_bool(&r->params, "enable", true) : -1,
-        };
+        TfaChange change = { .id = request_get(r, "id") };
         int n;
 
+        PARAMS_DECODE(&r->params, r->route->params, TfaChange, &change);
         if (str_eq(request_get(r, "type"), "totp") != (change.uri != NULL))
                 return error_set_param(
                         err, -EINVAL, "totp",
@@ -118,11 +114,9 @@ static int run_unlock(Job *j, Request *r, json_object **ret, struct storaged_err
         return 0;
 }
 
-#define DESCRIPTION              \
-        { .name = "description", \
-          .flags = PARAM_EMPTY,  \
-          .max_length = 255,     \
-          .description = "A note, such as the name of the device." }
+#define DESCRIPTION                                                                                            \
+        OPTION(TfaChange, description, "description", PARAM_STRING, "A note, such as the name of the device.", \
+               .flags = PARAM_EMPTY, .max_length = 255)
 
 static const ParamSpec add_params[] = {
         { .name = "type",
@@ -130,15 +124,16 @@ static const ParamSpec add_params[] = {
           .flags = PARAM_REQUIRED,
           .values = (const char *const[]) { "totp", "recovery", NULL },
           .description = "A TOTP key, or ten recovery keys." },
-        { .name = "totp", .max_length = 1024, .description = "The key, as an otpauth://totp/ URI." },
-        { .name = "value", .description = "The current code of that key." },
+        OPTION(TfaChange, uri, "totp", PARAM_STRING, "The key, as an otpauth://totp/ URI.", .max_length = 1024),
+        OPTION(TfaChange, code, "value", PARAM_STRING, "The current code of that key."),
         DESCRIPTION,
         LOGIN_CONFIRMATION("password"),
         { 0 },
 };
 
 static const ParamSpec update_params[] = {
-        { .name = "enable", .type = PARAM_BOOLEAN, .description = "Whether it is used for logins." },
+        OPTION(TfaChange, is_enabled, "enable", PARAM_BOOLEAN, "Whether it is used for logins.",
+               OPTION_GIVEN(TfaChange, sets_enabled)),
         DESCRIPTION,
         LOGIN_CONFIRMATION("password"),
         { 0 },

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "api/hidden.h"
+#include "api/params-decode.h"
 #include "api/request.h"
 #include "base/alloc.h"
 #include "base/macro.h"
@@ -131,14 +132,9 @@ static int run_edit(Job *j, const Request *r, json_object **ret, struct storaged
         struct storaged_pair pairs[16];
         AUTO(freep) char *id = NULL, *resources = NULL;
         const char *domain = NULL;
-        HaEdit edit = { .file = (enum ha_file) r->route->op,
-                        .type = request_get(r, "type"),
-                        .digest = request_get(r, "digest"),
-                        .pairs = pairs,
-                        .unset = request_get(r, "delete"),
-                        .purges = params_get_bool(&r->params, "purge", true),
-                        .accepts_softdog = params_get_bool(&r->params, "accept-softdog", false) };
+        HaEdit edit = { .file = (enum ha_file) r->route->op, .pairs = pairs, .purges = true };
 
+        PARAMS_DECODE(&r->params, r->route->params, HaEdit, &edit);
         if (str_eq(r->route->method, "POST"))
                 edit.kind = HA_EDIT_ADD;
         else if (str_eq(r->route->method, "PUT"))
@@ -262,12 +258,13 @@ static void list_index(Request *r)
 #define NODES LIST("nodes", "Nodes, each with an optional priority: n1:2,n2. The highest wins.")
 #define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 260, .description = text }
 #define TYPE(flags_, ...) \
-        { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type of the entry." }
+        OPTION(HaEdit, type, "type", PARAM_ENUM, "Type of the entry.", .flags = flags_, .values = WORDS(__VA_ARGS__))
 #define WARN { "warn", PARAM_BOOLEAN, .description = "Answer with a warning for each failover that the change ends." }
 #define DRY_RUN { "dry-run", PARAM_BOOLEAN, .description = "Only check it, and warn if a failover would end." }
-#define CHANGE                                                                                     \
-        { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Keys to delete." }, \
-                { .name = "digest", .max_length = 64, .description = "Refuse if the file has another digest." }
+#define CHANGE                                                                                               \
+        OPTION(HaEdit, unset, "delete", PARAM_STRING, "Keys to delete.", .flags = PARAM_LIST | PARAM_EMPTY), \
+                OPTION(HaEdit, digest, "digest", PARAM_STRING, "Refuse if the file has another digest.",     \
+                       .max_length = 64)
 #define RESOURCE_KEYS                                                                                     \
         TYPE(0, "vm", "unit"),                                                                            \
                 KEY("state", "Requested state; default: started.", .type = PARAM_ENUM,                    \
@@ -293,16 +290,15 @@ static const ParamSpec resource_list[] = { TYPE(0, "vm", "ct", "unit"), { 0 } };
 static const ParamSpec resource_add[] = {
         ID("sid", "vm:ID or unit:NAME; the default type is vm. The ID may be any name of libvirt."),
         RESOURCE_KEYS,
-        { .name = "accept-softdog",
-          .type = PARAM_BOOLEAN,
-          .description = "Add it although only softdog would keep a lost node from its disks." },
+        OPTION(HaEdit, accepts_softdog, "accept-softdog", PARAM_BOOLEAN,
+               "Add it although only softdog would keep a lost node from its disks."),
         DRY_RUN,
         WARN,
         { 0 }
 };
 static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, DRY_RUN, WARN, { 0 } };
 static const ParamSpec resource_remove[] = {
-        { "purge", PARAM_BOOLEAN, .description = "Also remove it from the rules; default: 1." },
+        OPTION(HaEdit, purges, "purge", PARAM_BOOLEAN, "Also remove it from the rules; default: 1."),
         { 0 },
 };
 static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, DRY_RUN, WARN, { 0 } };

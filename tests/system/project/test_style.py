@@ -36,7 +36,9 @@ class Style(DaemonTest):
     def test_old_forms_are_refused(self):
         for statement in ('json_add_string(o, "a", b);', 'o = TEXTS("a", b);', "o = json_object_new_object();", "s = strdup(t);",
                           'r = str_printf(&s, "%s", t);', "p = calloc(1, sizeof(*p));", "  r = g();\n  if (r < 0)\n    return r;",
-                          "  if (r >= 0)\n    r = g();\n  return r;", "for (const Member *m = members; m < members + n; m++)"):
+                          "  if (r >= 0)\n    r = g();\n  return r;", "for (const Member *m = members; m < members + n; m++)",
+                          'doctor_row(d, "ok", "A", NULL, NULL, "a");',
+                          'S s = { .a = request_get(r, "a"), .b = request_get(r, "b"), .c = params_get_int(p, "c", 0) };'):
             with self.subTest(statement):
                 result = self.check(statement, "check-old-forms")
                 self.assertEqual(result.returncode, 1)
