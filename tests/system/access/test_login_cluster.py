@@ -34,7 +34,7 @@ class Cluster(LoginChecks, ClusterfsTest):
 
         now = time.time()
         code, next_code = totp(now, period=600), totp(now + 600, period=600)
-        n3.d.post("/access/tfa/bob@pve", type="totp", totp=f"otpauth://totp/a?secret={KEY}&period=600", value=code)
+        n3.d.post("/access/tfa/bob@pve", type="totp", totp=f"otpauth://totp/a?secret={KEY}&period=600", value=totp(now - 600, period=600))
         keys = n3.d.post("/access/tfa/bob@pve", type="recovery")["recovery"]
         wait_until(lambda: len(n1.d.get("/access/tfa/bob@pve")) == 2, "n1 knows the factors")
         self.admitted("bob@pve", otp=code, on=n3.d)
