@@ -551,7 +551,7 @@ static ErrorObjects get_named_objects(const Request *r)
         return (ErrorObjects) {
                 .storage = request_get(r, "storage"),
                 .volume = volume && strchr(volume, ':') ? volume : NULL,
-                .guest = request_get(r, "guest") ?: request_get(r, "vmid"),
+                .guest = request_get(r, request_get(r, "guest") ? "guest" : "vmid"),
                 .job = r->route && str_skip(r->route->path, "/cluster/backup/") ? request_get(r, "id") : NULL,
                 .lun = request_get(r, "wwid"),
                 .node = request_get(r, "member"),
@@ -581,8 +581,10 @@ void hidden_filter_error(const Request *r, int status, struct storaged_error *er
         const ErrorObjects objects = error_get_objects(err), named = get_named_objects(r);
         /* The text may quote a plugin or a tool, whose errors have no objects. These statuses only quote the caller. */
         const bool may_quote = status != 400 && status != 403 && status != 404;
+        const bool is_hidden =
+                hidden_applies(r) && (has_hidden_object(r, &objects) || (may_quote && hidden_is_in_text(r, err->text)));
 
-        if (hidden_applies(r) && (has_hidden_object(r, &objects) || (may_quote && hidden_is_in_text(r, err->text)))) {
+        if (is_hidden) {
                 (void) snprintf(err->text, sizeof(err->text), HIDDEN_TEXT);
                 err->objects[0] = '\0';
         }

@@ -20,6 +20,7 @@
 #include "base/message.h"
 #include "cluster/message.h"
 #include "cluster/transfer.h"
+#include "wire/error-objects.h"
 
 #define CONNECT_USEC (2500 * USEC_PER_MSEC)
 #define QUIET_USEC (1 * USEC_PER_SEC)
@@ -121,8 +122,8 @@ void remote_give_up(Remote *r, const char *node)
         struct storaged_error why = STORAGED_ERROR_INIT;
         Transfer *t;
 
-        (void) error_set(
-                &why, -EHOSTDOWN,
+        (void) error_set_about(
+                &why, -EHOSTDOWN, ABOUT(.node = node),
                 MSG(NODE_LEFT_CLUSTER_BEFORE_ANSWERED,
                     "node '%s' left the cluster before it answered: it may have carried out the request or not"),
                 node);
@@ -137,8 +138,8 @@ static void transfer_time_out(Transfer *t)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        (void) error_set(
-                &why, -ETIMEDOUT,
+        (void) error_set_about(
+                &why, -ETIMEDOUT, ABOUT(.node = t->node),
                 MSG(NODE_NOT_ANSWER_CHECK,
                     "node '%s' does not answer: check that storaged runs there and that its port %u is reachable%s"),
                 t->node, t->port,

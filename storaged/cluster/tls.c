@@ -18,6 +18,7 @@
 #include <sys/socket.h>
 
 #include "base/message.h"
+#include "wire/error-objects.h"
 
 #define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 
@@ -200,10 +201,11 @@ int tls_handshake(Tls *t, struct storaged_error *err)
                 return 0;
         if (r == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR || r == GNUTLS_E_CERTIFICATE_ERROR ||
             r == GNUTLS_E_NO_CERTIFICATE_FOUND)
-                return error_set(err, -EACCES,
-                                 MSG(NODE_NOT_PROVE_IDENTITY, "node '%s' did not prove its identity: its certificate "
-                                                              "is not from this cluster, or has another name"),
-                                 t->node);
+                return error_set_about(err, -EACCES, ABOUT(.node = t->node),
+                                       MSG(NODE_NOT_PROVE_IDENTITY,
+                                           "node '%s' did not prove its identity: its certificate "
+                                           "is not from this cluster, or has another name"),
+                                       t->node);
         if (tls_failed(t, r) == -EAGAIN)
                 return -EAGAIN;
         return error_set(err, -EHOSTDOWN, MSG(CANNOT_CONNECT_TO_NODE, "can't connect to node '%s': %s"), t->node,

@@ -19,6 +19,7 @@
 #include "base/fs.h"
 #include "base/message.h"
 #include "cluster/message.h"
+#include "wire/error-objects.h"
 
 #define PIECE (16u << 10)
 #define ANSWER_MAX (64u << 20)
@@ -45,8 +46,8 @@ Transfer *transfer_free(Transfer *t)
 
 static int broken(Transfer *t, struct storaged_error *err)
 {
-        return error_set(
-                err, -EHOSTDOWN,
+        return error_set_about(
+                err, -EHOSTDOWN, ABOUT(.node = t->node),
                 MSG(CLOSED_CONNECTION_BEFORE_ANSWERED,
                     "node '%s' closed the connection before it answered: it may have carried out the request or not"),
                 t->node);
@@ -144,8 +145,8 @@ static int take_bytes(Transfer *t, const char *data, size_t len, struct storaged
                 int r = http_answer_feed(&t->answer, data, len, &used, &body, &n);
 
                 if (r < 0)
-                        return error_set(
-                                err, -EHOSTDOWN,
+                        return error_set_about(
+                                err, -EHOSTDOWN, ABOUT(.node = t->node),
                                 MSG(NODE_SENT_INVALID_HTTP_RESPONSE, "node '%s' sent an invalid HTTP response"),
                                 t->node);
                 if (n > 0)

@@ -122,9 +122,9 @@ static void take_answer(NodeAnswer *answer, int status, const char *body, size_t
         AUTO_JSON *o = NULL;
 
         if (json_parse(body, len, &o) < 0) {
-                (void) error_set(&answer->err, -EPROTO,
-                                 MSG(NODE_SENT_INVALID_ANSWER, "node '%s' sent an invalid answer (status %d)"),
-                                 answer->node, status);
+                (void) error_set_about(&answer->err, -EPROTO, ABOUT(.node = answer->node),
+                                       MSG(NODE_SENT_INVALID_ANSWER, "node '%s' sent an invalid answer (status %d)"),
+                                       answer->node, status);
                 return;
         }
         message = everywhere_get_reason(o);
@@ -150,8 +150,6 @@ static void on_there(void *userdata, int status, const char *body, size_t len, c
                 take_text(answer, json_scan_find((Slice) { body, len }, "data"));
         else
                 take_answer(answer, status, body, len);
-        if (err) /* the errors of a link name its node */
-                error_add_objects(&answer->err, ABOUT(.node = answer->node));
         one_done(n->asked);
 }
 
@@ -179,10 +177,8 @@ static void ask_node(Core *c, const EverywhereCall *call, AskedNode *n)
                               answer->node);
         else
                 r = links_pass_on(c->links, &link, on_there, n, &answer->err);
-        if (r < 0) {
-                error_add_objects(&answer->err, ABOUT(.node = answer->node));
+        if (r < 0)
                 one_done(n->asked);
-        }
 }
 
 static void add_node(Asked *a, const char *name, bool is_local)

@@ -189,8 +189,9 @@ json_object *problem_to_json(const Problem *p, const char *node)
                           J_STRING("severity", severity_to_string(p->severity)), J_STRING("code", p->code),
                           J_STRING("object", p->object), J_IF(p->alarm.name, J_STRING("alarm", id)));
         problem_add_objects(p, row);
-        if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
-                return NULL;
+        JSON_SET(row, J_STRING("summary", p->summary));
+        message_code_annotate(row, "summary");
+        alloc_check(message_code_add(row, "action", p->remedy) >= 0);
         JSON_SET(row, J_IF(p->since, J_UINT("since", p->since)));
         return TAKE(row);
 }

@@ -228,8 +228,8 @@ int separation_from_json(json_object *journal, Separation *ret)
 {
         int r = json_struct_read(journal_fields, journal, ret, NULL);
 
-        if (r >= !ret->target.properties && !(ret->target.properties = json_empty_object()))
-                r = -ENOMEM;
+        if (r >= 0 && !ret->target.properties)
+                ret->target.properties = json_empty_object();
         const bool is_valid = ret->version == SEPARATION_VERSION && ret->target.storage &&
                               json_object_is_type(ret->target.properties, json_type_object);
         if (r >= 0 && !is_valid)

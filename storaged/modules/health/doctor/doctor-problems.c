@@ -57,7 +57,7 @@ static void check_alarms(Doctor *d)
                                          is_reported_by(alarm, d->node)
                                                  ? SEVERITY_INFO
                                                  : severity_from_string(json_get_string(alarm, "severity")),
-                                         .storage = id,
+                                         .object = id,
                                          .remedy = PUBLIC_MSG(DO_SHOW_ALL_FINDINGS, "run `pvesm doctor --all`") },
                             "%s", json_get_string(alarm, "summary"));
                 row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
