@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands of the manual page, as roff. The rest of the page is docs/man/pvesm.1.in. */
+/* The commands of the manual page, as roff. The rest of the page is docs/man/storagectl.1.in. */
 #include "cli/man.h"
 
 #include "cli/verb.h"
@@ -41,7 +41,9 @@ static void add_verb(StrBuf *b, const Verb *v)
 {
         AUTO(freep) char *usage = verb_usage(v);
 
-        strbuf_adds(b, ".TP\n.B ");
+        strbuf_adds(b, ".SS ");
+        add_roff(b, v->name);
+        strbuf_adds(b, "\n.TP\n.B ");
         add_roff(b, usage ? usage : v->name);
         strbuf_addc(b, '\n');
         add_roff(b, v->text);

@@ -1,14 +1,10 @@
-# Manual page and completion of pvesm, with the commands that it lists itself; and how the tests of cli/ are linked.
+# The completion of the commands, which they list themselves; and how the tests of cli/ are linked.
 CLI_LIB_OBJ := $(filter-out $(B)/obj/cli/main.o,$(CLI_SRC:%.c=$(B)/obj/%.o))
 
 $(B)/obj/cli/codes.o: docs/reference/codes.md
 
 $(B)/libcli.a: $(CLI_LIB_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
-
-$(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1 $(B)/ha-manager.1: $(B)/%.1: docs/man/%.1.in $(B)/% $(B)/pvesm
-	$(Q)$(B)/$* --dump-man > $@.commands
-	$(Q)sed -e '/^@COMMANDS@$$/{r $@.commands' -e 'd}' $< > $@
 
 $(B)/pvesm.bash-completion: $(B)/pvesm
 	$(Q)$(B)/pvesm --dump-completion > $@
@@ -22,7 +18,7 @@ $(B)/pvecm.bash-completion $(B)/pveum.bash-completion $(B)/ha-manager.bash-compl
 	$(Q)sed -i s/pvesm/$*/g $@
 
 .PHONY: cli-docs
-cli-docs: $(B)/pvesm.1 $(B)/pvecm.1 $(B)/pveum.1 $(B)/ha-manager.1 $(patsubst %,$(B)/%.bash-completion,ha-manager pvesm pvecm pveum storagectl) ## manual pages and bash completion
+cli-docs: man-pages $(patsubst %,$(B)/%.bash-completion,ha-manager pvesm pvecm pveum storagectl) ## manual pages and bash completion
 
 # More specific than the Makefile's rule for tests/unit, so it wins.
 $(B)/tests/unit/cli/%: $(B)/obj/tests/unit/cli/%.o $(B)/libcli.a $(B)/libstoraged.a

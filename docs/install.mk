@@ -38,17 +38,17 @@ install: all cli-docs ## into DESTDIR (default /), below prefix (default /usr)
 	for unit in storaged-ha-shutdown.service storaged-ha-leave.service; do \
 		sed 's|@libdir@|$(libdir)|' dist/$$unit | install -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/$$unit || exit; done
 	install -D -m 0644 dist/corosync-configured.conf $(DESTDIR)$(unitdir)/corosync.service.d/storaged.conf
-	install -D -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/storagectl.1
+	install -D -m 0644 $(B)/man/storagectl.1 $(DESTDIR)$(mandir)/man1/storagectl.1
 # Not over the pvesm of Proxmox VE.
 ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvesm
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pvecm
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/pveum
 	ln -sf storagectl $(DESTDIR)$(prefix)/sbin/ha-manager
-	install -m 0644 $(B)/pvecm.1 $(DESTDIR)$(mandir)/man1/pvecm.1
-	install -m 0644 $(B)/pveum.1 $(DESTDIR)$(mandir)/man1/pveum.1
-	install -m 0644 $(B)/ha-manager.1 $(DESTDIR)$(mandir)/man1/ha-manager.1
-	install -m 0644 $(B)/pvesm.1 $(DESTDIR)$(mandir)/man1/pvesm.1
+	install -m 0644 $(B)/man/pvecm.1 $(DESTDIR)$(mandir)/man1/pvecm.1
+	install -m 0644 $(B)/man/pveum.1 $(DESTDIR)$(mandir)/man1/pveum.1
+	install -m 0644 $(B)/man/ha-manager.1 $(DESTDIR)$(mandir)/man1/ha-manager.1
+	install -m 0644 $(B)/man/storagectl.1 $(DESTDIR)$(mandir)/man1/pvesm.1
 	install -D -m 0644 $(B)/pvesm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvesm
 	install -m 0644 $(B)/pvecm.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pvecm
 	install -m 0644 $(B)/pveum.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/pveum
@@ -56,7 +56,7 @@ ifeq ($(wildcard $(DESTDIR)$(prefix)/share/perl5/PVE/Storage.pm),)
 endif
 	install -D -m 0644 $(B)/storagectl.bash-completion $(DESTDIR)$(prefix)/share/bash-completion/completions/storagectl
 	$(if $(MAN5),install -D -m 0644 -t $(DESTDIR)$(mandir)/man5 $(MAN5))
-	$(foreach p,$(INSTALLED_PLUGINS),install -D -m 0644 plugins/$(p)/$(p).7 $(DESTDIR)$(mandir)/man7/storaged-$(p).7 &&) true
+	install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN_OF_TYPES)
 	$(if $(MAN7),install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN7))
 	$(if $(MAN8),install -D -m 0644 -t $(DESTDIR)$(mandir)/man8 $(MAN8))
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS

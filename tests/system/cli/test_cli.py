@@ -208,7 +208,7 @@ class Verbs(DaemonTest):
 
     def test_manual_of_pvesm(self):
         top = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
-        with open(os.path.join(top, "docs", "man", "pvesm.1.in"), encoding="utf-8") as f:
+        with open(os.path.join(top, "docs", "man", "storagectl.1.in"), encoding="utf-8") as f:
             before, after = f.read().split("\n@COMMANDS@\n")
         if not shutil.which("groff"):
             self.skipTest("groff is not installed")

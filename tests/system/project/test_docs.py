@@ -14,6 +14,8 @@ ARCHITECTURE = "docs/dev/architecture.md"
 CONTENTS = "docs/README.md"
 PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", "tests/bench/README.md", *READMES.values(),
                 *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
+MAN_PAGES = [path for pattern in ("docs/man/*.*", "docs/man/include/*", "plugins/*/*.7", "pve/*.8") for path in glob.glob(pattern, root_dir=REPO)]
+FOR_USERS = ["README.md", *MAN_PAGES, *(page for page in PAGES if page.startswith("docs/") and not page.startswith("docs/dev/"))]
 TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
 TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
 
@@ -113,12 +115,16 @@ class Docs(unittest.TestCase):
             title = read(page).partition("\n")[0].removeprefix(f"# {number} ")
             self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/dev/decisions/README.md"), page)
 
-    def test_old_releases_are_named_only_in_the_upgrade_page(self):
-        allowed = ("docs/upgrade.md", "docs/dev/decisions/", "docs/reference/api.md",
-                   "docs/dev/records.md", "docs/dev/develop.md", "docs/dev/promises.md")
-        pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
+    def test_rules_about_older_releases_stand_only_on_the_upgrade_page(self):
+        old = re.compile(r"(?<![\d.])0\.\d\.0(?!\.?\d)|(?:release|storaged) 0\.\d\b|\b(?:earlier|older|old|first) releases?\b")
+        # The guarantees say how far back an upgrade and the stored data reach.
+        allowed = ("docs/upgrade.md", "docs/reference/guarantees.md")
+        self.assertEqual([f"{page}: {found}" for page in FOR_USERS if page not in allowed for found in old.findall(read(page))], [])
+
+    def test_pages_for_developers_name_the_first_releases_only_for_stored_data(self):
+        allowed = (*FOR_USERS, "docs/dev/decisions/", "docs/dev/records.md", "docs/dev/develop.md", "docs/dev/promises.md")
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
-        self.assertEqual([page for page in pages if not page.startswith(allowed) and old.search(read(page))], [])
+        self.assertEqual([page for page in PAGES if not page.startswith(allowed) and old.search(read(page))], [])
 
 
 if __name__ == "__main__":
