@@ -1,13 +1,12 @@
 import type { UserConfig } from 'vite';
 import { licenses } from './tools/licenses.ts';
-import { manual } from './tools/manual.ts';
 import { precompress } from './tools/precompress.ts';
 import { translations } from './tools/translations.ts';
 import { unusedStyles } from './tools/unused-styles.ts';
 import { withoutDrawer } from './tools/without-drawer.ts';
 
 export default {
-  plugins: [withoutDrawer(), licenses(), manual(), translations(), precompress()],
+  plugins: [withoutDrawer(), licenses(), translations(), precompress()],
   css: { postcss: { plugins: [unusedStyles] } },
   build: {
     outDir: '../build/web',

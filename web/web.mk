@@ -4,12 +4,13 @@ WEB := build/web
 WEB_MODULES := web/node_modules/.installed
 WEB_TYPES := web/src/api/openapi.ts
 WEB_SOURCES := $(filter-out $(WEB_TYPES) %.test.ts,$(shell find web/src web/tools -type f)) \
-               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK) $(wildcard docs/*.md docs/*/*.md)
+               web/index.html web/vite.config.ts web/NOTICES.txt $(MESSAGE_BOOK)
+MANUAL_MAN_PAGES = $(BUILT_MAN) $(MAN5) $(MAN7) $(MAN8) $(wildcard pve/*.8)
 HAVE_NPM := $(shell command -v npm)
 
 .PHONY: web web-types web-prebuilt web-current install-web check-web
 
-web: $(WEB)/index.html ## build the web interface into build/web (needs Node.js 26 or later, and npm)
+web: $(WEB)/manual/index.html ## build the web interface and its manual into build/web (needs Node.js 26 or later, npm and mandoc)
 
 web-types: $(WEB_TYPES) ## generate the web interface's types from the OpenAPI document
 
@@ -25,9 +26,17 @@ $(WEB_MODULES): web/package-lock.json
 	$(Q)cmp -s $< $@ || (cd web && npm ci >&2)
 	$(Q)cp $< $@
 
-$(WEB)/index.html: $(WEB_SOURCES) $(BUILT_PAGES) $(WEB_MODULES)
+$(WEB)/index.html: $(WEB_SOURCES) $(WEB_MODULES)
 	$(if $(Q),@echo "  VITE    $(WEB)" >&2)
-	$(Q)cd web && BUILT_DOCS=$(B)/docs node_modules/.bin/vite build --logLevel warn >&2
+	$(Q)cd web && node_modules/.bin/vite build --logLevel warn >&2
+
+# Vite empties the folder, so the manual comes after it.
+$(WEB)/manual/index.html: $(WEB)/index.html $(wildcard web/manual/*) $(DOC_FILES) $(BUILT_PAGES) $(MANUAL_MAN_PAGES) NEWS
+	$(if $(Q),@echo "  MANUAL  $(@D)" >&2)
+	$(Q)command -v mandoc > /dev/null || { echo "The manual needs mandoc: run tools/deps web" >&2; exit 1; }
+	$(Q)rm -rf $(@D)
+	$(Q)BUILT_PAGES="$(BUILT_PAGES)" MAN_PAGES="$(MANUAL_MAN_PAGES)" \
+	   web/node_modules/.bin/eleventy --config=web/manual/eleventy.config.ts --output=$(@D) --quiet >&2
 
 $(WEB_TYPES): $(B)/openapi.json $(WEB_MODULES)
 	$(Q)web/node_modules/.bin/openapi-typescript $< > $@

@@ -1,9 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Plugin } from 'vite';
 
 /** The licences that debian/copyright names for the built files. */
 const DECLARED = ['MIT', '0BSD', 'Unlicense'];
+
+/** The manual's search is built apart from this bundle, but is installed with it. */
+const OF_THE_MANUAL = resolve('node_modules/minisearch');
 
 function notice(directory: string): string {
   const read = (file: string) => readFileSync(join(directory, file), 'utf8');
@@ -26,7 +29,10 @@ export const licenses = (): Plugin => ({
     const directories = Object.values(bundle)
       .flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []))
       .flatMap((id) => /^\/.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []);
-    const notices = [...[...new Set(directories)].sort().map(notice), readFileSync('NOTICES.txt', 'utf8')];
+    const notices = [
+      ...[...new Set([...directories, OF_THE_MANUAL])].sort().map(notice),
+      readFileSync('NOTICES.txt', 'utf8'),
+    ];
     this.emitFile({ type: 'asset', fileName: 'licenses.txt', source: notices.join(`\n${'='.repeat(78)}\n`) });
   },
 });

@@ -57,7 +57,7 @@ class Demo(unittest.TestCase):
         shutil.copytree(f"{REPO}/tools", top / "tools")
         (top / "tests/lab").mkdir(parents=True)
         (top / "tests/lab/rootfs").symlink_to(top / "tools/deps")
-        (top / "Makefile").write_text("all web:\n")
+        (top / "Makefile").write_text("all web build/web/index.html:\n")
         (top / "build").mkdir()
         (top / "build/storaged").touch()  # a clone that was built before
         (top / "tools/deps").write_text("#!/bin/sh\n")
