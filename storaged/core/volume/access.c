@@ -195,7 +195,7 @@ static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struc
                 return check_merge(v, a, err);
         if (state == MOVE_PHASE_INCOMPLETE)
                 condition |= FILLED;
-        if (state == MOVE_PHASE_MOVED && (a->is_source || (rules[a->intent] & NOT_OUTDATED)))
+        if (state == MOVE_PHASE_MOVED && (a->builds_on_data || (rules[a->intent] & NOT_OUTDATED)))
                 return volume_access_check_source(v, err);
         if (state == MOVE_PHASE_NONE || !(rules[a->intent] & condition))
                 return 0;

@@ -38,7 +38,7 @@ typedef struct VolumeAccess {
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
         bool discards_data;   /* a rollback or removal, for which it does not matter which image is the newest */
         bool is_move;         /* the caller is the move that has set the volume's move state */
-        bool is_source;       /* the volume's data goes into an export, a copy, a template or a clone */
+        bool builds_on_data;  /* a resize, or a snapshot, export, copy, template or clone of the volume's data */
         bool has_op_lock;     /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
 } VolumeAccess;
 

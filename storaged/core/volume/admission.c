@@ -74,6 +74,14 @@ static bool keeps_snapshots(const VolumeJob *v)
         return volume_job_is(v, VOLUME_SNAPSHOT) || volume_job_is(v, VOLUME_RESIZE);
 }
 
+/* Tells whether the operation makes sense only for a disk's current data, and not for the old volume of a move. */
+static bool builds_on_data(const VolumeJob *v)
+{
+        if (volume_job_is(v, VOLUME_RESIZE) || volume_job_is(v, VOLUME_SNAPSHOT))
+                return true;
+        return volume_op_has(v->op, OP_READS) || volume_job_is(v, VOLUME_TEMPLATE) || volume_job_is(v, VOLUME_CLONE);
+}
+
 static void describe_access(VolumeJob *v)
 {
         const char *mode = json_get_string(v->args, "mode");
@@ -89,8 +97,7 @@ static void describe_access(VolumeJob *v)
         a->discards_data = volume_job_is(v, VOLUME_ROLLBACK) || volume_job_is(v, VOLUME_CHECK_ROLLBACK) ||
                            volume_job_is(v, VOLUME_FREE);
         a->is_new_guest = json_get(v->args, "reclaim");
-        a->is_source =
-                volume_op_has(v->op, OP_READS) || volume_job_is(v, VOLUME_TEMPLATE) || volume_job_is(v, VOLUME_CLONE);
+        a->builds_on_data = builds_on_data(v);
 }
 
 int volume_finish_removal(Job *j, const VolumeJob *v, struct storaged_error *err)

@@ -11,7 +11,7 @@ class OnlyCopy(DaemonTest):
         super().setUp()
         for name in "d1", "d2", "d3":
             self.d.add_dir(name, content="images")
-        self.old = self.d.alloc("d1", format="raw")
+        self.old = self.d.alloc("d1", format="qcow2")
         self.d.pvesm("move", self.old, "d2")
         [self.new] = self.d.volids("d2")
 
@@ -30,10 +30,20 @@ class OnlyCopy(DaemonTest):
         for text in self.advice():
             self.assertRegex(text, "pvesm free|remove them")
 
+    def test_it_is_not_changed_until_it_is_used_again(self):
+        changes = ("resize", self.old, "+1M"), ("snapshot", "add", self.old, "monday")
+        before = os.stat(self.d.path(self.old)).st_ctime_ns
+        for words in changes:
+            self.assertRegex(self.d.pvesm(*words, check=False).err, f"was moved to '{self.new}' and is outdated: .* `pvesm unmark`")
+        self.assertEqual(os.stat(self.d.path(self.old)).st_ctime_ns, before)
+        self.d.pvesm("unmark", self.old)
+        for words in changes:
+            self.d.pvesm(*words)
+
     def test_the_copy_was_freed_and_its_name_reused(self):
         self.d.pvesm("free", self.new)
         self.is_told_to_keep_it()
-        self.assertEqual(self.d.alloc("d2", format="raw"), self.new)
+        self.assertEqual(self.d.alloc("d2", format="qcow2"), self.new)
         wait_until(lambda: self.d.get("/nodes/n1/moves")[0].get("lost_copy"), "the mark says that the copy is gone")
         self.d.stop()
         self.start_daemon()
