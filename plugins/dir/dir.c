@@ -15,6 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/message.h"
+#include "base/str.h"
 #include "base/try.h"
 #include "common-file/filestore.h"
 #include "common-file/layout.h"
@@ -26,6 +27,7 @@ typedef struct Dir {
         char *mount_point; /* must be a mount point; NULL: no such check */
         uint64_t root_dev, root_ino;
         bool may_lack_mount_point; /* nobody has set is_mountpoint, not even to no */
+        bool follows_fstab;        /* the node's /etc/fstab says whether the path must be a mount point */
         bool may_lack_shared;      /* the storage is for several nodes, and not shared */
 } Dir;
 
@@ -66,10 +68,24 @@ static int fail_dead_mount(Dir *d, int code, struct storaged_error *err)
                          d->store.storage, d->store.path, strerror(-code));
 }
 
+static int check_fstab(const Dir *d, struct storaged_error *err)
+{
+        if (!separate_mount_is_missing(d->store.host->root, d->store.path))
+                return 0;
+        return error_set(
+                err, -ENODEV,
+                "dir storage \"%s\": " MSG(
+                        FSTAB_MOUNT_MISSING,
+                        "/etc/fstab has a file system for %s, which is not mounted: mount it, or remove that line"),
+                d->store.storage, d->store.path);
+}
+
 static int check_mounted(Dir *d, struct storaged_error *err)
 {
         int r = d->mount_point ? path_is_mount_point(d->mount_point) : 1;
 
+        if (d->follows_fstab)
+                return check_fstab(d, err);
         if (r > 0)
                 return 0;
         if (is_dead_mount(r))
@@ -222,7 +238,11 @@ static int dir_start(const struct storaged_host *host, const struct storaged_con
         r = filestore_init(&d->store, &dir_kind, host, config, err);
         if (r < 0)
                 return r;
-        d->may_lack_mount_point = !storaged_config_get(config, "is_mountpoint");
+        /* All nodes have the storage `local`, so is_mountpoint would stop it on those without such a mount. */
+        if (!storaged_config_get(config, "is_mountpoint")) {
+                d->follows_fstab = str_eq(d->store.storage, "local");
+                d->may_lack_mount_point = !d->follows_fstab;
+        }
         d->may_lack_shared = !storaged_config_get_bool(config, "shared") && (!nodes || strchr(nodes, ','));
         mount = wanted_mount(config, d->store.path);
         d->mount_point = mount ? strdup(mount) : NULL;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <mntent.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 
@@ -94,4 +96,31 @@ int separate_mount_find(const char *root, const char *path, SeparateMount *ret)
                 return 0;
         ret->is_network = is_network_file_system(ret->point);
         return 1;
+}
+
+static bool is_mounted_at_boot(const char *root, const char *path)
+{
+        AUTO(freep) char *fstab = xasprintf("%s/etc/fstab", root);
+        const char *below_root = str_skip(path, root);
+        FILE *f = below_root ? setmntent(fstab, "re") : NULL;
+        struct mntent entry;
+        char line[PATH_MAX];
+        bool is_found = false;
+
+        if (!f)
+                return false;
+        while (!is_found && getmntent_r(f, &entry, line, sizeof(line))) {
+                const char *rest = str_skip(entry.mnt_dir, below_root);
+
+                is_found = rest && rest[strspn(rest, "/")] == '\0' && !hasmntopt(&entry, MNTOPT_NOAUTO);
+        }
+        (void) endmntent(f);
+        return is_found;
+}
+
+bool separate_mount_is_missing(const char *root, const char *path)
+{
+        const int r = path_is_mount_point(path);
+
+        return (r == 0 || r == -ENOENT) && is_mounted_at_boot(root, path);
 }

@@ -14,6 +14,8 @@ typedef struct SeparateMount {
  * systems. `root` is the daemon's root directory, or "".
  */
 int separate_mount_find(const char *root, const char *path, SeparateMount *ret);
+/* Whether the node's /etc/fstab mounts a file system on `path` at boot, and nothing is mounted there now. */
+bool separate_mount_is_missing(const char *root, const char *path);
 /* Whether the path is the root of a mount: 1, 0, or -errno. */
 int path_is_mount_point(const char *path);
 /* Cuts a path down to the part that exists. */

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A directory on a mount of its own gets the settings that keep its volumes safe."""
 import os
+from pathlib import Path
 
 from tests.lib.base.harness import DaemonTest, main, needs_root, tmpfs, wait_until
 
@@ -30,6 +31,23 @@ class OwnMount(DaemonTest):
             self.assertIn(f"pvesm set old --is_mountpoint '{mount}'", self.d.pvesm("doctor", check=False).out)
             self.d.pvesm("set", "old", "--is_mountpoint", mount)
             wait_until(lambda: "MOUNT_NOT_CHECKED" not in self.codes(), "the finding is gone")
+
+    def test_local_on_a_mount_is_no_problem(self):
+        with tmpfs(self.d.root + "/var/lib/vz", "8m"):
+            self.d.alloc("local", 100)
+            self.assertNotIn("MOUNT_NOT_CHECKED", self.codes())
+
+    def test_local_needs_the_mount_that_fstab_has(self):
+        fstab, path = Path(self.d.root, "etc/fstab"), self.d.root + "/var/lib/vz"
+        fstab.write_text("/dev/pve/data /var/lib/vz/ ext4 defaults,nofail 0 2\n", "utf-8")
+        self.cli_refused(self.d.pvesm("alloc", "local", 100, "", "1M", check=False), text="which is not mounted: mount it")
+        self.assertFalse(os.path.exists(path + "/images/100"))
+        with tmpfs(path, "8m"):
+            self.d.settled("local", "active")
+            self.d.alloc("local", 100)
+        fstab.write_text("#/dev/a /var/lib/vz ext4 defaults\n/dev/b /var/lib/vz ext4 noauto\n/dev/c /var/lib/vz2 ext4 defaults\n", "utf-8")
+        self.d.settled("local", "active")
+        self.d.alloc("local", 100)
 
     def test_proxmox_is_told_of_the_mount(self):
         with tmpfs(self.tmp + "/disk", "8m") as mount:
