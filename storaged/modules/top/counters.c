@@ -169,6 +169,17 @@ static bool subtract(const IoCount *before, const IoCount *after, IoCount *ret)
         return true;
 }
 
+bool io_counters_subtract(const IoCounters *before, const IoCounters *after, IoCounters *ret)
+{
+        IoCounters done;
+
+        for (size_t i = 0; i < IO_DIRECTIONS; i++)
+                if (!subtract(&before->of[i], &after->of[i], &done.of[i]))
+                        return false;
+        *ret = done;
+        return true;
+}
+
 void io_activity_add(IoActivity *activity, const Interval *interval, const char *device)
 {
         const DeviceStats *before = disk_stats_find(&interval->before, device);
@@ -179,11 +190,8 @@ void io_activity_add(IoActivity *activity, const Interval *interval, const char 
                 return;
         activity->is_counted = true;
         activity->in_flight += after->in_flight;
-        if (!before)
+        if (!before || !io_counters_subtract(&before->counters, &after->counters, &done))
                 return;
-        for (size_t i = 0; i < IO_DIRECTIONS; i++)
-                if (!subtract(&before->counters.of[i], &after->counters.of[i], &done.of[i]))
-                        return;
         io_counters_add(&activity->done, &done);
 
         const bool has_progress = io_counters_get_requests(&done) > 0 || after->discards != before->discards;

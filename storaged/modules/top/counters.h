@@ -57,6 +57,8 @@ const char *interval_get_name(const Interval *interval, dev_t number);
 /* Adds what the device has done in the interval. A device that is new, or was replaced, counts as idle. */
 void io_activity_add(IoActivity *activity, const Interval *interval, const char *device);
 void io_counters_add(IoCounters *sum, const IoCounters *more);
+/* Returns false if a counter has gone backwards. */
+bool io_counters_subtract(const IoCounters *before, const IoCounters *after, IoCounters *ret);
 uint64_t io_counters_get_requests(const IoCounters *counters);
 /* Adds the members of IoRates (top.answers) to `row`, for requests that were completed within `usec`. */
 void io_counters_describe(const IoCounters *done, uint64_t usec, json_object *row);

@@ -13,9 +13,12 @@
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/volume/volume.h"
+#include "modules/guest/agent.h"
 #include "modules/guest/inventory.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
+
+#define LIBVIRT_TIMEOUT_USEC (5 * USEC_PER_SEC)
 
 void metered_disks_deinit(MeteredDisks *disks)
 {
@@ -26,6 +29,7 @@ void metered_disks_deinit(MeteredDisks *disks)
                 free(disk->slot);
                 free(disk->volid);
                 free(disk->storage);
+                free(disk->domain);
                 strlist_deinit(&disk->paths);
         }
         VEC_DEINIT(&disks->all);
@@ -104,6 +108,9 @@ static MeteredDisk describe_disk(Job *j, const Guest *g, const DiskRef *ref)
                              .volid = xstrdup(ref->volid) };
 
         add_device(j, &disk, ref);
+        if (g->owner == GUEST_LIBVIRT && disk.paths.n > 0)
+                disk.domain = xstrdup(g->uuid);
+        disk.counts.wanted_usec = now_usec();
         if (!ref->volid)
                 return disk;
         disk.storage = xstrndup(ref->volid, strcspn(ref->volid, ":"));
@@ -148,8 +155,10 @@ int job_metered_disks_update(Job *j, MeteredDisks *disks, struct storaged_error 
                 AUTO(freep) char *key = make_key(known->guest, known->slot, known->volid);
                 const uint64_t position = json_get_uint(positions, key, UINT64_MAX);
 
-                if (position < found.all.n)
-                        found.all.items[position].total = known->total;
+                if (position >= found.all.n)
+                        continue;
+                found.all.items[position].total = known->total;
+                found.all.items[position].counts = known->counts;
         }
         metered_disks_deinit(disks);
         *disks = found;
@@ -158,6 +167,30 @@ int job_metered_disks_update(Job *j, MeteredDisks *disks, struct storaged_error 
 }
 
 /* --- measuring */
+
+static bool has_domains(const MeteredDisks *disks)
+{
+        VEC_EACH (disk, &disks->all)
+                if (disk->domain)
+                        return true;
+        return false;
+}
+
+int job_metered_disks_ask_libvirt(Job *j, MeteredDisks *disks, struct storaged_error *err)
+{
+        AUTO_JSON *domains = NULL;
+
+        if (!has_domains(disks))
+                return 0;
+        TRY(job_libvirt_within(j, LIBVIRT_TIMEOUT_USEC, "io-counters", NULL, &domains, err));
+        VEC_EACH (disk, &disks->all) {
+                json_object *reading = disk->domain ? json_get(json_get(domains, disk->domain), disk->slot) : NULL;
+
+                if (reading)
+                        guest_counts_advance(&disk->counts, reading, now_usec());
+        }
+        return 0;
+}
 
 /*
  * Follows the links each time, because a name such as dm-7 passes to another guest's volume after a deactivation. No

@@ -2,7 +2,7 @@
 #pragma once
 /* Finds the block devices behind the disks of this node's running guests, and measures them. */
 #include "core/job/job.h"
-#include "modules/top/counters.h"
+#include "modules/top/guest-counts.h"
 
 typedef struct MeteredDisk {
         char *guest;
@@ -11,6 +11,8 @@ typedef struct MeteredDisk {
         char *volid, *storage; /* NULL if the disk is on no storage */
         StrList paths;         /* the devices of the disk and its snapshots, below the daemon's root; none for a file */
         IoCounters total;
+        char *domain;       /* the UUID of a libvirt guest, if the disk has a device; else NULL */
+        GuestCounts counts; /* for such a disk */
 } MeteredDisk;
 
 typedef struct MeteredDisks {
@@ -21,6 +23,8 @@ typedef struct MeteredDisks {
 void metered_disks_deinit(MeteredDisks *disks);
 /* Lists the disks again. The disks that are still there keep their totals. Waits for QEMU and libvirt. */
 int job_metered_disks_update(Job *j, MeteredDisks *disks, struct storaged_error *err);
+/* Reads libvirt's counters, if it has any of the disks. The list may be replaced while this waits. */
+int job_metered_disks_ask_libvirt(Job *j, MeteredDisks *disks, struct storaged_error *err);
 IoActivity metered_disk_measure(const MeteredDisk *disk, const Interval *interval);
 /* Adds an interval to the totals. */
 void metered_disks_record(MeteredDisks *disks, const Interval *interval);

@@ -9,24 +9,36 @@
 #include "wire/json-literal.h"
 
 /* Adds the members of IoFigures to `row`, and hands the row over to the array `rows`. */
-static void add_row(const Core *c, json_object *rows, json_object *row, IoActivity activity)
+static void add_row(const Core *c, json_object *rows, json_object *row, IoActivity activity, uint64_t usec)
 {
         JSON_SET(row, J_STRING("node", c->node), J_BOOL01("counted", activity.is_counted));
         if (activity.is_counted) {
-                io_counters_describe(&activity.done, top_module_state(c)->interval.usec, row);
+                io_counters_describe(&activity.done, usec, row);
                 JSON_SET(row, J_UINT("in_flight", activity.in_flight),
                          J_IF(activity.is_stalled, J_BOOL01("stalled", true)));
         }
         json_array_append(rows, row);
 }
 
+static enum guest_counts_state get_counts_state(const MeteredDisk *disk)
+{
+        return disk->domain ? guest_counts_get_state(&disk->counts, now_usec()) : GUEST_COUNTS_MISSING;
+}
+
+/* The rates are libvirt's, if it has them. Only the kernel knows the requests that are still waiting. */
 static void add_disk(const Core *c, json_object *report, const MeteredDisk *disk)
 {
         json_object *row = JSON_OBJECT(J_STRING("guest", disk->guest), J_STRING("name", disk->name),
                                        J_STRING("uuid", disk->uuid), J_STRING("disk", disk->slot),
                                        J_STRING("volid", disk->volid), J_STRING("storage", disk->storage));
+        const Interval *interval = &top_module_state(c)->interval;
+        const enum guest_counts_state state = get_counts_state(disk);
+        IoActivity activity = metered_disk_measure(disk, interval);
 
-        add_row(c, json_get(report, "disks"), row, metered_disk_measure(disk, &top_module_state(c)->interval));
+        if (state != GUEST_COUNTS_MISSING)
+                activity.done = disk->counts.done;
+        add_row(c, json_get(report, "disks"), row, activity,
+                state == GUEST_COUNTS_CURRENT ? disk->counts.usec : interval->usec);
 }
 
 static json_object *name_lun(const MeteredLun *lun)
@@ -38,7 +50,7 @@ static void add_lun(const Core *c, json_object *report, const MeteredLun *lun)
 {
         const Interval *interval = &top_module_state(c)->interval;
 
-        add_row(c, json_get(report, "luns"), name_lun(lun), metered_lun_measure(lun, interval));
+        add_row(c, json_get(report, "luns"), name_lun(lun), metered_lun_measure(lun, interval), interval->usec);
         VEC_EACH (path, &lun->paths) {
                 json_object *row = name_lun(lun);
 
@@ -46,7 +58,7 @@ static void add_lun(const Core *c, json_object *report, const MeteredLun *lun)
                          J_STRING("state", metered_path_get_state(path)),
                          J_STRING("node_port", metered_path_get_node_port(path)),
                          J_STRING("array_port", metered_path_get_array_port(path)));
-                add_row(c, json_get(report, "paths"), row, metered_path_measure(path, interval));
+                add_row(c, json_get(report, "paths"), row, metered_path_measure(path, interval), interval->usec);
         }
 }
 
@@ -59,6 +71,9 @@ static const char *find_pending(const TopModuleState *top)
                 return "the guests have not been listed yet";
         if (!top->luns.inventory && top->is_listing_luns)
                 return "the LUNs have not been listed yet";
+        VEC_EACH (disk, &top->disks.all)
+                if (get_counts_state(disk) == GUEST_COUNTS_AWAITED)
+                        return "the first measurement is still running";
         return NULL;
 }
 

@@ -54,6 +54,19 @@ static int read_counters(void *data, atomic_bool *is_ending, struct storaged_err
         return disk_stats_parse(text, reading->stats) < 0 ? error_oom(err) : 0;
 }
 
+static int ask_libvirt(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return job_metered_disks_ask_libvirt(j, &top_module_state(job_get_core(j))->disks, err);
+}
+
+/* A task of its own, because libvirt may hang with a storage, and the kernel's counters are needed most then. */
+static const BackgroundTask libvirt_background_task = {
+        .name = "sample",
+        .id = "libvirt's I/O counters",
+        .run = ask_libvirt,
+};
+
 static int take_sample(Job *j, void *data, struct storaged_error *err)
 {
         TopModuleState *top = top_module_state(job_get_core(j));
@@ -68,6 +81,8 @@ static int take_sample(Job *j, void *data, struct storaged_error *err)
         metered_luns_record(&top->luns, &top->interval, clock_usec(CLOCK_REALTIME) / USEC_PER_SEC / 60);
         if (has_readers(top))
                 metered_disks_record(&top->disks, &top->interval);
+        if (is_watched(top) && !background_task_is_running(job_get_core(j), &libvirt_background_task))
+                background_task_begin(job_get_core(j), &libvirt_background_task);
         return 0;
 }
 
@@ -176,8 +191,11 @@ void sampler_note_watcher(Core *c)
         top->watched_until_usec = now_usec() + WATCHED_FOR_USEC;
         start_sampling(c);
         refresh_disks(c, WATCHED_LIST_AGE_USEC);
-        if (is_new)
+        if (is_new) {
                 top->disks_wanted_usec = top->disks_asked_usec;
+                VEC_EACH (disk, &top->disks.all)
+                        disk->counts = (GuestCounts) { .wanted_usec = now_usec() };
+        }
         refresh_luns(c);
 }
 

@@ -143,6 +143,24 @@ class Libvirt(Migrating):
         disks = wait_until(lambda: self.n2.d.get("/cluster/io", guest="web")["disks"], "the disks show", 90, 0.5)
         self.assertEqual([(row["node"], row["disk"], row["counted"]) for row in disks], [("n1", "vdb", 1), ("n1", "vda", 0)])
 
+    def test_only_the_guests_own_requests_count(self):
+        device = add_real_device(self, self.n1.root)
+        self.start_guest(devices=f"<disk type='block'><driver cache='none'/><source dev='{device}'/><target dev='vdb' bus='virtio'/></disk>")
+
+        def disk_after_a_read_by_the_node():
+            run("dd", "if=" + device, "of=/dev/null", "bs=64k", "iflag=direct")
+            answer = self.n1.d.get("/cluster/io", guest="web")
+            return answer["nodes"][0]["state"] == "ok" and next(row for row in answer["disks"] if row["disk"] == "vdb")
+        self.assertEqual(wait_until(disk_after_a_read_by_the_node, "the figures come", 90, 0.2)["read_iops"], 0)
+        as_guest = "qemu-monitor-command", "web", "--hmp", 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "aio_read -q 0 8k"'
+
+        def own_reads():
+            self.virsh(self.n1, *as_guest)
+            found = disk_after_a_read_by_the_node()
+            return found and found["read_iops"] > 0 and found
+        row = wait_until(own_reads, "the guest's reads show", 90, 0.2)
+        self.assertAlmostEqual(row["read_throughput"] / row["read_iops"], 8192, delta=1000)
+
 
 class Alarm(DaemonTest):
     wants_daemon = False

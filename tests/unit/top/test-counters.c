@@ -8,7 +8,9 @@
 
 #include <cmocka.h>
 
-#include "modules/top/counters.h"
+#include "base/clock.h"
+#include "modules/top/guest-counts.h"
+#include "wire/json-literal.h"
 
 /* A line for sda. `reads` and `writes` are requests, merged requests, sectors and milliseconds. */
 #define SDA(reads, writes, in_flight, discards) \
@@ -101,6 +103,31 @@ static void invalid_lines_are_skipped(void **state)
         assert_true(measure("", "nonsense\n\n" SDA(NONE, NONE, 0, 0)).is_counted);
 }
 
+static void read_guest(GuestCounts *counts, uint64_t n_reads, uint64_t second)
+{
+        AUTO_JSON *reading = JSON_OBJECT(J_VALUE("read", JSON_OBJECT(J_UINT("requests", n_reads))));
+
+        guest_counts_advance(counts, reading, second * USEC_PER_SEC);
+}
+
+static void libvirts_counters_are_used_while_they_are_current(void **state)
+{
+        GuestCounts counts = { .wanted_usec = 100 * USEC_PER_SEC };
+
+        (void) state;
+        read_guest(&counts, 50, 101);
+        assert_int_equal(guest_counts_get_state(&counts, 102 * USEC_PER_SEC), GUEST_COUNTS_AWAITED);
+        assert_int_equal(guest_counts_get_state(&counts, 120 * USEC_PER_SEC), GUEST_COUNTS_MISSING);
+        read_guest(&counts, 57, 103);
+        read_guest(&counts, 58, 103);
+        assert_int_equal(counts.done.of[IO_READ].requests, 7);
+        assert_int_equal(counts.usec, 2 * USEC_PER_SEC);
+        assert_int_equal(guest_counts_get_state(&counts, 104 * USEC_PER_SEC), GUEST_COUNTS_CURRENT);
+        assert_int_equal(guest_counts_get_state(&counts, 120 * USEC_PER_SEC), GUEST_COUNTS_MISSING);
+        read_guest(&counts, 3, 105); /* after a restart */
+        assert_int_equal(counts.done.of[IO_READ].requests, 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -109,6 +136,7 @@ int main(void)
                 cmocka_unit_test(the_time_may_overflow),
                 cmocka_unit_test(a_new_or_replaced_device_is_idle),
                 cmocka_unit_test(a_device_stalls_if_waiting_requests_make_no_progress),
+                cmocka_unit_test(libvirts_counters_are_used_while_they_are_current),
                 cmocka_unit_test(invalid_lines_are_skipped),
         };
 

@@ -24,6 +24,7 @@
 #include "helpers/guest/libvirt/firmware.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/grant.h"
+#include "helpers/guest/libvirt/io-counters.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
 #include "helpers/guest/libvirt/plug.h"
@@ -204,6 +205,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return list_one_domain(connection, json_get_string(args, "domain"), c.places, ret, err);
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
+        if (str_eq(op, "io-counters"))
+                return io_counters_list(connection, ret, err);
         if (str_eq(op, "new-disk"))
                 return disk_xml_describe_new(connection, args, ret, err);
         if (str_eq(op, "ceph-check"))

@@ -36,7 +36,7 @@ function LiveIo({ guest }: { guest: Guest }) {
   return (
     <ItemList
       title={topPage.label()}
-      help={guest.running ? t('ioOfDevices') : undefined}
+      help={guest.running && guest.owner !== 'libvirt' ? t('ioOfDevices') : undefined}
       query={{ data: data?.disks.filter((row) => row.guest === guest.id), error }}
       rowKey={({ disk }) => disk}
       columns={[{ title: topText('disk'), cell: ({ disk }) => <Named name={disk} /> }, ...figureColumns()]}
