@@ -223,11 +223,13 @@ static int make_handle(CephCluster *c, const CephLogin *login, rados_t *ret, STO
         if (login->conf) {
                 r = rados_conf_read_file(rados, login->conf);
                 if (r < 0)
-                        return error_set(err, r,
-                                         "storage '%s': " MSG(CANNOT_READ_CONFIG_LOCAL_CEPH,
-                                                              "can't read '%s', the configuration of the local Ceph "
-                                                              "cluster: %s; for an external cluster set monhost"),
-                                         c->storage, login->conf, strerror(-r));
+                        return error_set(
+                                err, r,
+                                "storage '%s': " PUBLIC_MSG(CANNOT_READ_CONFIG_LOCAL_CEPH,
+                                                            "can't read '%s', the configuration of the local Ceph "
+                                                            "cluster: %s; for an external cluster set monhost",
+                                                            path, text),
+                                c->storage, login->conf, strerror(-r));
         }
         r = set_options(c, login, rados);
         if (r < 0)

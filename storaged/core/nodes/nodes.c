@@ -128,19 +128,22 @@ static int check_member_gone(const Core *c, const Member *m, struct storaged_err
                                            "node '%s' is an online member of the cluster, so it is not dead"),
                                        m->name);
         if (option || m->gone_usec == 0)
-                return error_set_param(err, -EBUSY, "dead-node",
-                                       MSG(NODE_MAY_RUNNING_QUORUM_OWN,
-                                           "node '%s' may be running with a quorum of its own (%s): run `pvesm fence "
-                                           "%s`, or power it off and remove it with `pvecm delnode`"),
-                                       m->name, option ?: MSG(SIDE_HAS_NO_MAJORITY, "this side has no majority"),
-                                       m->name);
+                return error_set_param(
+                        err, -EBUSY, "dead-node",
+                        PUBLIC_MSG(NODE_MAY_RUNNING_QUORUM_OWN,
+                                   "node '%s' may be running with a quorum of its own (%s): run `pvesm fence "
+                                   "%s`, or power it off and remove it with `pvecm delnode`",
+                                   node, text, node),
+                        m->name, option ?: MSG(SIDE_HAS_NO_MAJORITY, "this side has no majority"), m->name);
         if (out_s < c->gone_after_s && !m->is_confirmed_off)
-                return error_set_param(err, -EBUSY, "dead-node",
-                                       MSG(NODE_LEFT_CLUSTER_AGO,
-                                           "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
-                                           "%s`, or power it off and try again in %llu s (--gone-after is %u s)"),
-                                       m->name, (unsigned long long) out_s, m->name,
-                                       (unsigned long long) (c->gone_after_s - out_s), c->gone_after_s);
+                return error_set_param(
+                        err, -EBUSY, "dead-node",
+                        PUBLIC_MSG(NODE_LEFT_CLUSTER_AGO,
+                                   "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
+                                   "%s`, or power it off and try again in %llu s (--gone-after is %u s)",
+                                   node, seconds, node, wait, limit),
+                        m->name, (unsigned long long) out_s, m->name, (unsigned long long) (c->gone_after_s - out_s),
+                        c->gone_after_s);
         return NODE_E_GONE;
 }
 

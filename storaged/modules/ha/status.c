@@ -138,6 +138,16 @@ static const char *get_shown_state(const HaView *v, int i)
                                                                          : ha_state_names[state];
 }
 
+static void write_subject(HaSubject subject, StrBuf *b)
+{
+        if (!subject.kind)
+                return;
+        jsonw_key(b, "reason_about");
+        jsonw_object_begin(b);
+        jsonw_add_string(b, subject.kind, subject.name);
+        jsonw_object_end(b);
+}
+
 static void write_resource(const HaView *v, int i, HaStatus status, StrBuf *b)
 {
         const HaSection *s = v->store.policy.resources[i].section;
@@ -161,6 +171,7 @@ static void write_resource(const HaView *v, int i, HaStatus status, StrBuf *b)
         if (status.reason != HA_REASON_NONE) {
                 jsonw_add_string(b, "reason_code", ha_reason_names[status.reason]);
                 jsonw_add_string(b, "reason", ha_status_describe(&v->cluster, i, status, text, sizeof(text)));
+                write_subject(ha_status_get_subject(&v->cluster, i, status), b);
         }
         if (status.until_usec > v->cluster.now_usec)
                 jsonw_add_uint(b, "wait", (status.until_usec - v->cluster.now_usec - 1) / USEC_PER_SEC + 1);

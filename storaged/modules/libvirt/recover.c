@@ -131,8 +131,10 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
         is_cut_off = TRY(job_volume_find_proof(j, volume->volid, node, get_word(rec), err)) != PROOF_NONE;
         if (volume_is_held_by(v, node) && !is_cut_off)
                 return error_set(err, -EBUSY,
-                                 MSG(NODE_MAY_STILL_WRITE, "node %s may still write to '%s': run `pvesm fence %s`, or "
-                                                           "power it off and run `pvesm guest recover %s --force`"),
+                                 PUBLIC_MSG(NODE_MAY_STILL_WRITE,
+                                            "node %s may still write to '%s': run `pvesm fence %s`, or power it off "
+                                            "and run `pvesm guest recover %s --force`",
+                                            node, volume, node, guest),
                                  node, volume->volid, node, command_name_argument(rec->wanted, "GUEST"));
         if (volume->lease != DISK_REF_LEASE_TAKE)
                 return 0;

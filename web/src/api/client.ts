@@ -5,17 +5,28 @@ import { expireSession, session } from './session';
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 export type Params = Record<string, string | number | boolean | undefined>;
 
+function codesIn(message?: Message): string[] {
+  if (!message) return [];
+  const reasons = Object.values(message.values ?? {}).filter((value) => typeof value === 'object');
+  return [message.code, ...(reasons as Message[]).flatMap(codesIn)];
+}
+
 /** Status 0 means that no answer arrived. */
 export class ApiError extends Error {
   constructor(
     readonly status: number,
-    /** `message` may be its translation. */
-    readonly english: string,
+    message: string,
     readonly fields: Record<string, string> = {},
     /** The task that has failed. */
     readonly upid?: string,
+    readonly msg?: Message,
   ) {
-    super(english);
+    super(message);
+  }
+
+  /** Whether the message, or a reason within it, has one of these codes. */
+  hasCode(...codes: string[]): boolean {
+    return codesIn(this.msg).some((code) => codes.includes(code));
   }
 }
 
@@ -69,7 +80,8 @@ function unwrap<T>(status: number, body: string): T {
   const [first] = Object.entries(fields);
   if (first) translateOnRead(fields, first[0], envelope.msg);
   const message = envelope.message ?? general ?? `HTTP ${status}`;
-  throw translateOnRead(new ApiError(envelope.code ?? status, message, fields), 'message', envelope.msg);
+  const error = new ApiError(envelope.code ?? status, message, fields, undefined, envelope.msg);
+  throw translateOnRead(error, 'message', envelope.msg);
 }
 
 export async function send<T>(route: string, query: Params, init: RequestInit): Promise<T> {

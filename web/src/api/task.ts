@@ -29,7 +29,11 @@ export async function finished<T = unknown>(answer: unknown): Promise<T> {
   }
   const outcome = task.exitstatus ?? '';
   if (!/^(OK$|WARNINGS)/.test(outcome))
-    throw translateOnRead(new ApiError(500, outcome, {}, upid), 'message', task.exitstatus_msg);
+    throw translateOnRead(
+      new ApiError(500, outcome, {}, upid, task.exitstatus_msg),
+      'message',
+      task.exitstatus_msg,
+    );
   return task.result as T;
 }
 

@@ -96,22 +96,23 @@ static const char *const texts[HA_REASON_MAX] = {
                 HA_MOVE_FAILED, "all tries to move it have failed: fix the cause, and migrate or relocate it"),
 };
 
-static const char *get_subject(const HaCluster *c, int resource, HaStatus s)
+HaSubject ha_status_get_subject(const HaCluster *c, int resource, HaStatus s)
 {
         if (s.reason >= HA_REASON_NODE_LOST && s.reason <= HA_REASON_UNGUARDED)
-                return c->policy->nodes[s.subject];
+                return (HaSubject) { "node", c->policy->nodes[s.subject] };
         if (s.reason == HA_REASON_MAY_WRITE || s.reason == HA_REASON_STORAGE)
-                return c->storages[s.subject].id;
+                return (HaSubject) { "storage", c->storages[s.subject].id };
         if (s.reason >= HA_REASON_APART && s.reason <= HA_REASON_START_ORDER)
-                return c->policy->resources[s.subject].section->id;
+                return (HaSubject) { "resource", c->policy->resources[s.subject].section->id };
         if (s.reason == HA_REASON_RULE || s.reason == HA_REASON_PRIORITY)
-                return c->policy->resources[resource].bundle->rule->section->id;
-        return "";
+                return (HaSubject) { "rule", c->policy->resources[resource].bundle->rule->section->id };
+        return (HaSubject) { NULL, "" };
 }
 
 const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size)
 {
-        int n = snprintf(buf, size, texts[status.reason], get_subject(c, resource, status));
+        const char *name = ha_status_get_subject(c, resource, status).name;
+        int n = snprintf(buf, size, texts[status.reason], name);
         bool may_confirm =
                 status.reason == HA_REASON_NO_WATCHDOG || status.reason == HA_REASON_UNGUARDED ||
                 status.reason == HA_REASON_MAY_WRITE ||
@@ -119,8 +120,7 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
 
         /* Use another text if the node is still a member, as it is in a predicted failure. */
         if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member)
-                (void) snprintf(buf, size, MSG(NODE_NOT_GUARD_YET, "node '%s' does not guard it yet"),
-                                get_subject(c, resource, status));
+                (void) snprintf(buf, size, MSG(NODE_NOT_GUARD_YET, "node '%s' does not guard it yet"), name);
         else if (may_confirm && (size_t) n < size)
                 (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
         return buf;

@@ -286,10 +286,17 @@ typedef struct HaStatus {
         uint64_t until_usec; /* when the wait ends, or 0 if that is unknown */
 } HaStatus;
 
+/* The object that a status's reason is about. */
+typedef struct HaSubject {
+        const char *kind; /* "node", "storage", "resource" or "rule"; NULL if the reason has no subject */
+        const char *name;
+} HaSubject;
+
 extern const char *const ha_state_names[HA_STATE_MAX];
 extern const char *const ha_proof_names[HA_PROOF_MAX];
 extern const char *const ha_reason_names[HA_REASON_MAX];
 
+HaSubject ha_status_get_subject(const HaCluster *c, int resource, HaStatus status);
 /* Writes the status's reason to `buf` as a readable clause, or "" if there is no reason. Returns `buf`. */
 const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size);
 /* Returns the outcome that the owner node has reported for the manager's current order. */

@@ -47,7 +47,7 @@ export interface FormSpec {
   /** Why these values can't be sent. */
   check?: (values: Values) => string | undefined;
   /** Words a refusal for this form, if the server's advice is for the command line. */
-  reword?: (english: string) => string | undefined;
+  reword?: (error: ApiError) => string | undefined;
   danger?: boolean;
   typeToConfirm?: string | ((values: Values) => string | undefined);
 }
@@ -67,7 +67,7 @@ function unlessUnknown(error: unknown) {
 
 function throwReworded(error: unknown, reword: FormSpec['reword']): never {
   if (!(error instanceof ApiError)) throw error;
-  const text = reword?.(error.english);
+  const text = reword?.(error);
   throw text ? new ApiError(error.status, text, {}, error.upid) : error;
 }
 

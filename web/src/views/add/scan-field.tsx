@@ -73,7 +73,7 @@ export function ScanField(props: Props) {
   };
   const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describe(row) })) ?? [];
   const isLong = choices.length > MAX_RADIOS;
-  const lacksCeph = !values.monhost && error?.english.includes('monhost');
+  const lacksCeph = error?.hasCode('CANNOT_READ_CONFIG_LOCAL_CEPH');
 
   return (
     <TextField {...props} type="text" list={isLong ? id : undefined} help={undefined}>

@@ -31,6 +31,8 @@ export function powerForms(guest: Guest): FormSpec[] {
   ];
 }
 
+const ADVISES_FENCE = ['NODE_MAY_STILL_WRITE', 'NODE_LEFT_CLUSTER_AGO', 'NODE_MAY_RUNNING_QUORUM_OWN'];
+
 export const recoverForm = (guest: Schema<'NodeGuest'>, nodes: string[]): FormSpec => ({
   title: t('startOn'),
   intro: t('startOnHelp', { name: labelOf(guest), node: guest.node }),
@@ -40,8 +42,7 @@ export const recoverForm = (guest: Schema<'NodeGuest'>, nodes: string[]): FormSp
   ],
   run: ({ node, ...params }) =>
     request('POST', path`/nodes/${String(node)}/qemu/${guest.id}/status/recover`, params),
-  reword: (english) =>
-    /run `\w+ fence /.test(english) ? t('mayStillWrite', { node: guest.node }) : undefined,
+  reword: (error) => (error.hasCode(...ADVISES_FENCE) ? t('mayStillWrite', { node: guest.node }) : undefined),
 });
 
 const targetField = (storages: string[]) => ({

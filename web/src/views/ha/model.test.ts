@@ -30,11 +30,13 @@ test('disarmed HA pauses no guest without quorum', () => {
   expect(lead([{ ...web, quorate: 0, 'armed-state': 'disarmed' }])[1]).toContain('disarmed');
 });
 
-test('a reason keeps its subject', () => {
-  const reason = (reason_code: string, reason: string) => reasonOf({ ...web, reason_code, reason });
-  expect(reason('storage', "storage 'san' is not active where it could run")).toMatch(/^Storage san /);
-  expect(reason('apart', 'a rule keeps it apart from unit:db.service')).toContain('unit:db.service');
-  expect(reason('new', 'as it is')).toBe('as it is');
+test('a reason names its subject, whatever its wording is', () => {
+  const reason = (reason_code: string, reason_about?: Status['reason_about']) =>
+    reasonOf({ ...web, reason_code, reason_about, reason: "in 'other' words" });
+  expect(reason('storage', { storage: 'san' })).toMatch(/^Storage san /);
+  expect(reason('apart', { resource: 'unit:db.service' })).toContain('unit:db.service');
+  expect(reason('storage')).toMatch(/^Storage \(hidden\) /);
+  expect(reason('new')).toBe("in 'other' words");
 });
 
 test('priorities', () => {

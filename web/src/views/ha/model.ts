@@ -19,9 +19,9 @@ export function stateOf(resource: Status): State {
   return ['stopped', 'disabled', 'ignored', 'ignore', 'freeze'].includes(state) ? 'off' : 'running';
 }
 
-/** The daemon's sentence advises commands. Ours takes only the name from it: in quotes, or that of a resource. */
-export function reasonOf({ reason = '', reason_code = '' }: Status): string {
-  const name = /(?<=')[^']+(?=')|\b(vm|unit):\S+/.exec(reason)?.[0];
+/** The daemon's sentence advises commands, so the page has its own. */
+export function reasonOf({ reason = '', reason_code = '', reason_about: about = {} }: Status): string {
+  const name = about.node ?? about.storage ?? about.resource ?? about.rule ?? t('hiddenName');
   return reasons.has(reason_code) ? reasons(reason_code, { name }) : reasonText(reason);
 }
 

@@ -1,6 +1,7 @@
 import { catalogue } from '../../i18n';
 
 export const t = catalogue({
+  hiddenName: ['(hidden)', '(verborgen)', '（已隐藏）', '(приховано)'],
   ready: [
     'Any one node may fail; its guests restart in about {n} s.',
     'Ein beliebiger Knoten darf ausfallen; seine Gäste starten nach etwa {n} s neu.',
