@@ -285,8 +285,11 @@ int record_store_file(const RecordKind *kind, const char *path, json_object *rec
 
 static int refuse_writer(const RecordKind *kind, const char *name, struct storaged_error *err)
 {
-        return error_set(err, -EPERM, "record %s (%s) may only be written by %s: report this as a bug", name ?: "",
-                         kind->path, kind->writer == WRITER_ITS_NODE ? "its node" : "the holder of its lock");
+        return error_set(err, -EPERM,
+                         MSG(RECORD_HAS_OTHER_WRITER, "record %s (%s) may only be written by %s: report this as a bug"),
+                         name ?: "", kind->path,
+                         kind->writer == WRITER_ITS_NODE ? MSG(WRITER_IS_ITS_NODE, "its node")
+                                                         : MSG(WRITER_HOLDS_ITS_LOCK, "the holder of its lock"));
 }
 
 int record_store_text(const Paths *p, const RecordKind *kind, const char *name, const char *text, const Fence *fence,

@@ -344,8 +344,10 @@ static int take_step(Job *j, const FencingState *fencing_state, enum step step, 
                 return fence_on_managed(j, node, err);
         /* Ask first, so that the fence stays a proof, and no task fails, for as long as the node is not ready. */
         if (step == STEP_UNFENCE_RETURNED && job_return_ask(j, node, &why) < 0)
-                return error_quote(err, why.code, &why, "node '%s' stays fenced until it is rebooted, or this ends: %s",
-                                   node, why.text);
+                return error_quote(
+                        err, why.code, &why,
+                        MSG(STAYS_FENCED_UNTIL_REBOOT, "node '%s' stays fenced until it is rebooted, or this ends: %s"),
+                        node, why.text);
         return run_task(j, step, node, NULL, err);
 }
 

@@ -187,7 +187,8 @@ static int check_no_old_task(Core *c, struct storaged_error *err)
                 state->returned_usec = now_usec();
         if (task_store_count_running(c->tasks, state->returned_usec) > 0)
                 return error_set(err, -EBUSY,
-                                 "it still runs a task from before its return; see `pvesm task list` there");
+                                 MSG(RUNS_TASK_FROM_BEFORE_RETURN,
+                                     "it still runs a task from before its return; see `pvesm task list` there"));
         return 0;
 }
 
@@ -200,7 +201,8 @@ int job_return_end_old_guests(Job *j, struct storaged_error *err)
         TRY(job_fenced_read(j, &r.fenced, err));
         r.entry = json_get(r.fenced, c->node);
         if (!fenced_is_automatic(r.fenced, c->node) || !json_get(r.entry, "held"))
-                return error_set(err, -EBUSY, "its record does not say which volumes it held");
+                return error_set(err, -EBUSY,
+                                 MSG(HELD_VOLUMES_NOT_RECORDED, "its record does not say which volumes it held"));
         TRY(find_lost_volumes(j, &r, err));
         TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL }, &r.guests, err));
         INVENTORY_EACH (g, &r.guests)

@@ -144,14 +144,18 @@ static int refuse_outdated(const Copy *copy, json_object *record, struct storage
         const char *node = json_get_string(record, "node");
 
         if (!guest_record_get_owner(record))
-                return error_set(err, -ESTALE,
-                                 "this definition is outdated: when it was last defined on node '%s', %s. Correct this "
-                                 "one; or, if it is right, define it again with `virsh define`",
-                                 node, difference);
-        return error_set(err, -ESTALE,
-                         "this definition is outdated: on node '%s' %s. Copy the definition from there. If this one is "
-                         "right, undefine the guest there, and define this one again",
-                         node, difference);
+                return error_set(
+                        err, -ESTALE,
+                        MSG(DEFINITION_OUTDATED_SINCE_DEFINED,
+                            "this definition is outdated: when it was last defined on node '%s', %s. Correct this "
+                            "one; or, if it is right, define it again with `virsh define`"),
+                        node, difference);
+        return error_set(
+                err, -ESTALE,
+                MSG(DEFINITION_OUTDATED_ON_NODE,
+                    "this definition is outdated: on node '%s' %s. Copy the definition from there. If this one is "
+                    "right, undefine the guest there, and define this one again"),
+                node, difference);
 }
 
 /* Returns an enum copy_verdict with which the guest may start, or fails. */

@@ -76,10 +76,12 @@ static int make_room(Core *c, void *data, struct storaged_error *err)
         if (s->bytes + s->new_bytes > ALL_BYTES_MAX)
                 TRY(sweep(c, s, true, err));
         if (s->bytes + s->new_bytes > ALL_BYTES_MAX)
-                return error_set(err, -ENOSPC,
-                                 "the UEFI variables and TPM states of all snapshots have used up their %u MiB in the "
-                                 "cluster directory: remove snapshots, or take those of single volumes",
-                                 ALL_BYTES_MAX >> 20);
+                return error_set(
+                        err, -ENOSPC,
+                        MSG(FIRMWARE_STATES_FULL,
+                            "the UEFI variables and TPM states of all snapshots have used up their %u MiB in the "
+                            "cluster directory: remove snapshots, or take those of single volumes"),
+                        ALL_BYTES_MAX >> 20);
         return 0;
 }
 

@@ -83,7 +83,7 @@ int job_multipath_read_entries(Job *j, const char *name, const StrList *old_luns
         TRY(job_multipath_read(j, name, &bytes, &len, err));
         r = multipath_entries_parse(ret, bytes, len, old_luns);
         return r < 0 ? error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), name,
-                                 r == -EINVAL ? "not a text file" : strerror(-r))
+                                 r == -EINVAL ? MSG(IS_NOT_TEXT_FILE, "not a text file") : strerror(-r))
                      : 0;
 }
 
