@@ -73,7 +73,6 @@ class Datacenter(ClusterTest):
         first = self.start_all(*WEB_ARGS, "--node-grace", "20")[0]
         replace(self.shared + "/priv/shadow.cfg", f"admin:{HASH}:\nauditor:{HASH}:\n")
         replace(self.shared + "/user.cfg", "user:admin@pve:1:0::::::\nuser:auditor@pve:1:0::::::\n" + ACLS)
-        first.d.put("/storage/local", is_mountpoint=1)
         first.d.add_dir("vm", shared, shared=1, content="images")
         first.d.alloc("vm", 100, format="qcow2")
         controls = {f.__name__: f for f in (self.set_fabric, self.pvesm, self.begin_import, self.feed, self.power_off)}

@@ -114,7 +114,7 @@ test('a task of another node is followed and stopped', async ({ page }) => {
   const task = region(page, 'Task');
   await page.goto('/tasks');
   await see(page, 'No tasks yet');
-  await pvesm(2, 'snapshot', DISK, 'before');
+  await pvesm(2, 'snapshot', 'add', DISK, 'before');
   await pvesm(2, 'resize', DISK, '+1M');
   await control('begin_import', 2, '101/vm-101-disk-0.raw');
   await link(page.getByRole('contentinfo'), /Import volume/).click();

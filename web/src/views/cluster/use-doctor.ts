@@ -1,8 +1,10 @@
 import { useIsFetching, useQuery } from '@tanstack/react-query';
+import { useCallback } from 'react';
 import { request, useApi, useCluster, type ApiError } from '../../api';
 import { type Options, queryClient } from '../../api/queries';
 import { isProblem } from '../problems/model';
 import { useStorageRows } from '../storages/use-storages';
+import { EndedProblems } from './ended-problems';
 import type { Finding } from './types';
 
 const RECHECK_MS = 30_000;
@@ -10,8 +12,9 @@ const RECHECKS = 10;
 export const ROUND_MS = 60_000;
 const SOON_MS = 1000;
 
-/** By route: what was known when the last run began, and how long to rest after it. */
-const lastRuns = new Map<string, { signs: string; restMs: number; repeats: number }>();
+/** By route: when the last run began, what was known then, and how long to rest after it. */
+const lastRuns = new Map<string, { begun: number; signs: string; restMs: number; repeats: number }>();
+const ended = new EndedProblems();
 
 /** The doctor lists all volumes, too, and would slow down the list that the user waits for. */
 async function volumesListed() {
@@ -35,7 +38,14 @@ export function useDoctor(route: string, enabled = true, options?: Options<Findi
   const troubled = storages.data
     ?.filter((row) => row.reason ?? row.node_reason ?? row.state === 'disabled')
     .map((row) => [row.node, row.storage, row.state]);
-  const listed = useApi<Finding[]>('/cluster/problems').data?.map(({ code }) => code);
+  const { data: problems, dataUpdatedAt } = useApi<Finding[]>('/cluster/problems');
+  const listed = problems?.map(({ code }) => code);
+  if (problems) ended.note(problems, dataUpdatedAt);
+  const select = useCallback(
+    (findings: Finding[]) =>
+      problems ? ended.omitFrom(findings, lastRuns.get(route)?.begun ?? 0) : findings,
+    [problems, route],
+  );
   const signs = JSON.stringify([nodes.map(({ online }) => online), troubled, [...new Set(listed)].sort()]);
   return useQuery<Finding[], ApiError>({
     queryKey: ['doctor', route],
@@ -46,7 +56,7 @@ export function useDoctor(route: string, enabled = true, options?: Options<Findi
       const repeats = last?.signs === signs ? last.repeats + 1 : 0;
       return request<Finding[]>('GET', route).finally(() => {
         const restMs = Math.min(SOON_MS + 3 * (Date.now() - begun), RECHECK_MS);
-        lastRuns.set(route, { signs, restMs, repeats });
+        lastRuns.set(route, { begun, signs, restMs, repeats });
       });
     },
     enabled: enabled && nodes.length > 0 && storages.isFetched,
@@ -57,6 +67,7 @@ export function useDoctor(route: string, enabled = true, options?: Options<Findi
       const hasProblem = !!state.error || !!state.data?.some(isProblem);
       return hasProblem && (last?.repeats ?? 0) < RECHECKS && RECHECK_MS;
     },
+    select,
     gcTime: 0,
     ...options,
   });
