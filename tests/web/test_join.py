@@ -26,7 +26,7 @@ class Join(MachinesTest):
             n.set_password(PASSWORD)
             n.boot()
         controls = {"wait_joined": lambda: self.wait_for([n1, n2]), "wait_removed": lambda: self.wait_for([n1]),
-                    "conf_of_n2": n2.path(n2.conf).read_text}
+                    "conf_of_n2": n2.path(n2.conf).read_text, "pvesm": lambda *words: n1.d.pvesm(*words).out}
         run_scenario("join", "https://127.0.0.1:8006", "root@pam", PASSWORD, controls, wrapper=("ip", "netns", "exec", n1.netns))
 
 

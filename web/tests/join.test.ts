@@ -1,8 +1,8 @@
 // Two fresh machines become a cluster, by keyboard. The scene is in tests/web/test_join.py.
 import { act, add, fill, open, send, takeSecret } from './forms';
-import { checkThemes, control, expect, logIn, submitLogin, test } from './harness';
+import { checkLooks, checkThemes, control, expect, logIn, submitLogin, test } from './harness';
 import { press } from './keyboard';
-import { button, rowWith, see } from './locate';
+import { button, confirm, gone, problems, rowWith, see } from './locate';
 
 test('create a cluster', async ({ page }) => {
   await page.goto('/cluster/members');
@@ -53,4 +53,17 @@ test('change votes, and remove the node', async ({ page }) => {
   await control('wait_removed');
   await logIn(page);
   await see(page, 'depot: 1 of 1 nodes');
+});
+
+test('a fenced node that is no longer in the cluster is unfenced with a button', async ({ page }) => {
+  const unfence = button(problems(page), 'Unfence n2…');
+  await control('pvesm', 'fence', 'n2');
+  expect(await control('pvesm', 'fencing', 'list')).toMatch(/n2 +fenced/);
+  await page.goto('/storage');
+  await unfence.click();
+  await see(page.getByRole('dialog'), 'only if it has been reinstalled or scrapped');
+  await checkLooks(page, 'forced-unfence');
+  await confirm(page, { 'Type n2 to confirm': 'n2' });
+  await gone(unfence);
+  expect(await control('pvesm', 'fencing', 'list')).not.toMatch(/n2 +fenced/);
 });

@@ -8,6 +8,7 @@
 #include "api/route.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "core/storage/action.h"
 #include "modules/san/lun/lun.h"
 #include "modules/san/vg/setup.h"
 #include "modules/san/vg/vg.h"
@@ -23,6 +24,11 @@ static int check_wipe(const Request *r, struct storaged_error *err)
                 err, -EINVAL, is_named ? "force" : "wipe-signature",
                 MSG(GIVE_FORCE_AND_WIPE_SIGNATURE,
                     "give --force and --wipe-signature TYPE together: only the data that you name is erased"));
+}
+
+static void guard_lvm(Request *r)
+{
+        action_run(r->core, &(ActionCall) { .type = "lvm", .action = "guard", .user = r->user }, request_on_reply, r);
 }
 
 static int run_vg(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -203,6 +209,9 @@ const Route vg_routes[] = {
         { "POST", "/cluster/vgs/{vgname}/protect", protect_params, .op = VG_PROTECT, .permission = ALLOCATE,
           .description = "Gives the disks of guests LVM's activation-skip flag; a task.",
           .job = { "vgprotect", "{vgname}", run_vg } },
+        { "POST", "/nodes/{node}/lvm-guard", .permission = ALLOCATE,
+          .description = "Limits the node's LVM to its own disks, unless that was configured by hand.",
+          .handler = guard_lvm },
         { "GET", "/cluster/lun-setups", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Setups that run or have failed.", .job = { "list", "setups", run_list_setups } },
         { "POST", "/cluster/lun-setups", setup_params, .permission = SET_UP,

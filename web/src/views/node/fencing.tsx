@@ -23,6 +23,15 @@ export const fenceForm = (verb: 'fence' | 'unfence', node: string, isOnline: boo
   run: () => request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`),
 });
 
+/** For a node that is no longer in the cluster, and so can't report that it has rebooted. */
+export const forcedUnfenceForm = (node: string): FormSpec => ({
+  ...fenceForm('unfence', node, false),
+  intro: t('forcedUnfenceHelp', { node }),
+  typeToConfirm: node,
+  command: ['unfence', node, '--force'],
+  run: () => request('DELETE', path`/cluster/fence/${node}`, { force: true }),
+});
+
 /** The dialog keeps its verb while the node's state changes. */
 export function FenceButtons({ node: { name: node, online, local } }: { node: ClusterNode }) {
   const state = useFence(node)?.state;

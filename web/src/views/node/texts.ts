@@ -48,6 +48,12 @@ export const t = catalogue({
     '如果 {node} 在被屏蔽后已重启，它将可以再次使用共享存储。',
     '{node} знову зможе користуватися спільними сховищами, якщо його відтоді перезавантажено.',
   ],
+  forcedUnfenceHelp: [
+    '{node} is no longer in the cluster, so nothing shows whether it still runs. Continue only if it has been reinstalled or scrapped. Otherwise its old guests can damage the shared storages.',
+    '{node} gehört nicht mehr zum Cluster, daher ist unbekannt, ob er noch läuft. Fahren Sie nur fort, wenn er neu installiert oder ausgemustert wurde. Sonst können seine alten Gäste die gemeinsamen Speicher beschädigen.',
+    '{node} 已不在集群中，因此无法得知它是否仍在运行。只有在它已重装或报废后才可继续，否则其上的旧客户机可能损坏共享存储。',
+    '{node} більше не входить до кластера, тож невідомо, чи він ще працює. Продовжуйте, лише якщо його перевстановлено або списано. Інакше його старі машини можуть пошкодити спільні сховища.',
+  ],
   useOtherNode: [
     'Log in on another node for this',
     'Melden Sie sich dazu an einem anderen Knoten an',

@@ -7,8 +7,11 @@ const BY_ADVICE = {
   DO_ARM_HA: 'armHa',
   DO_END_MAINTENANCE: 'endMaintenance',
   DO_FENCE_AGAIN: 'fence',
+  DO_FORCE_UNFENCE: 'forceUnfence',
+  DO_GUARD_VG: 'guardLvm',
   DO_MANAGE: 'manage',
   DO_RESUME_GUEST: 'resume',
+  DO_START_VG: 'startLocks',
   DO_TEST_FENCE_DEVICE: 'testFenceDevice',
   DO_UNFENCE_AGAIN: 'unfence',
 } as const;

@@ -56,6 +56,8 @@ const isStoppedDrain = ({ code, storage }: Problem) => code === 'WORK_STOPPED' &
 
 function actionOf(problem: Problem): Trouble['action'] {
   const { code, storage, lun, member, node, guest, job, object = '' } = problem;
+  // A node that was removed from the cluster has no page.
+  if (remedyOf(problem) === 'forceUnfence') return undefined;
   if (code === 'LINK_DOWN') return seeWhy('/cluster/links');
   if (isStoppedDrain(problem)) return seeWhy(`${storageAddress(object)}/drain`);
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };

@@ -1,6 +1,7 @@
 // The button that follows a problem's advice. It opens the dialog that the object's own page has for that.
-import { type Cluster, type Need, path, request, useCluster, useObstacle } from '../../api';
+import { type Cluster, type Need, path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Problem } from '../../api/types';
+import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { openDialog } from '../../parts/dialog-host';
 import { formAction, type FormSpec } from '../../parts/manage';
@@ -10,7 +11,9 @@ import { armForm } from '../ha/forms';
 import { maintenanceForm } from '../ha/nodes';
 import { testForm } from '../ha/power';
 import { CONSOLE } from '../ha/queries';
-import { fenceForm } from '../node/fencing';
+import { fenceForm, forcedUnfenceForm } from '../node/fencing';
+import { startLocksForm } from '../san/groups';
+import { guardForm } from '../san/guard';
 import { allow } from '../san/lun-actions';
 import { MODIFY } from '../san/queries';
 import { t as sanText } from '../san/texts';
@@ -21,7 +24,7 @@ import type { RemedyName } from './advice';
 import { t } from './texts';
 
 /** The objects that the advice names. */
-type Objects = Record<'node' | 'storage' | 'volume' | 'wwid', string>;
+type Objects = Record<'node' | 'storage' | 'vgname' | 'volume' | 'wwid', string>;
 
 interface Remedy {
   need: Need;
@@ -65,22 +68,31 @@ const REMEDIES: Record<RemedyName, (objects: Objects, cluster: Cluster) => Remed
         nodes.some(({ name, online }) => name === node && online),
       ),
     ),
+  forceUnfence: ({ node }) => byForm(MODIFY, forcedUnfenceForm(node)),
+  guardLvm: ({ wwid }, { nodes }) => byForm(MODIFY, guardForm(wwid, nodes)),
   manage: ({ storage }) => ({
     need: { privilege: 'Datastore.Allocate', path: '/storage' },
     label: `${dialogText('manageNamed', { id: storage })}…`,
     run: () => openDialog((onClose) => <Management id={storage} onClose={onClose} />),
   }),
   resume: ({ node }) => byForm({ ...MODIFY, node }, resumeForm({ node })),
+  startLocks: ({ vgname }) => byForm(MODIFY, startLocksForm(vgname)),
   testFenceDevice: ({ node }) => byForm(MODIFY, testForm(node)),
   unfence: ({ node }) => byForm(MODIFY, fenceForm('unfence', node, true)),
 };
 
 export function RemedyButton({ name, problem }: { name: RemedyName; problem: Problem }) {
   const { node = '', storage = '', volume = '', object = '', lun: wwid = object, action_msg } = problem;
-  const objects = { node, storage, volume, wwid, ...action_msg?.values };
+  const needsGroup = name === 'startLocks';
+  const definition = useApi<{ vgname?: string }>(
+    needsGroup ? path`/storage/${storage || object}` : undefined,
+  );
+  const vgname = definition.data?.vgname ?? '';
+  const objects = { node, storage, vgname, volume, wwid, ...action_msg?.values };
   const { need, label, run } = REMEDIES[name](objects, useCluster());
+  const unknownGroup = needsGroup && !vgname ? (definition.error?.message ?? word('loading')) : undefined;
   return (
-    <ActionButton variant="secondary" size="sm" obstacle={useObstacle()(need)} onClick={run}>
+    <ActionButton variant="secondary" size="sm" obstacle={useObstacle()(need) ?? unknownGroup} onClick={run}>
       {label}
     </ActionButton>
   );

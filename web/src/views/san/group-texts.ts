@@ -66,6 +66,36 @@ export const t = catalogue({
     '在所有节点上启动 {name} 的锁；新节点加入后需要此操作。',
     'Це запускає блокування {name} на всіх вузлах, що потрібно після приєднання вузла.',
   ],
+  guard: [
+    'Limit LVM to its own disks',
+    'LVM auf eigene Disks beschränken',
+    '将 LVM 限制在自己的磁盘',
+    'Обмежити LVM власними дисками',
+  ],
+  guardHelp: [
+    "Do this if LUN {wwid} belongs to a guest. LVM on each node then neither scans nor activates guests' volume groups.",
+    'Tun Sie das, wenn die LUN {wwid} einem Gast gehört. LVM durchsucht und aktiviert dann auf keinem Knoten die Volume-Gruppen von Gästen.',
+    '如果 LUN {wwid} 属于某个客户机，请执行此操作。之后各节点上的 LVM 不再扫描或激活客户机的卷组。',
+    'Зробіть це, якщо LUN {wwid} належить машині. Тоді LVM на жодному вузлі не скануватиме й не активуватиме групи томів машин.',
+  ],
+  guarded: [
+    '{node}: LVM is limited',
+    '{node}: LVM ist beschränkt',
+    '{node}：已限制 LVM',
+    '{node}: LVM обмежено',
+  ],
+  notGuarded: [
+    '{node}: nothing was changed',
+    '{node}: nichts wurde geändert',
+    '{node}：未作任何更改',
+    '{node}: нічого не змінено',
+  ],
+  guardedByHand: [
+    'Its LVM was configured by hand. Exclude the LUN in its filter or devices file.',
+    'Sein LVM wurde von Hand eingerichtet. Schließen Sie die LUN in dessen Filter oder Gerätedatei aus.',
+    '其 LVM 是手动配置的。请在过滤器或设备文件中排除该 LUN。',
+    'Його LVM налаштовано вручну. Виключіть LUN у фільтрі або файлі пристроїв.',
+  ],
   removeHelp: [
     'The group is erased from its LUNs. This is refused while it has volumes.',
     'Die Gruppe wird von ihren LUNs gelöscht. Das wird abgelehnt, solange sie Volumes hat.',

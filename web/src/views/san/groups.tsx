@@ -7,7 +7,7 @@ import { word } from '../../i18n/words';
 import { type Column, DataTable } from '../../parts/data-table';
 import { Empty, Loaded } from '../../parts/feedback';
 import { Head } from '../../parts/head';
-import { choices, type Field, formAction, m, oneOf, removeAction } from '../../parts/manage';
+import { choices, type Field, formAction, type FormSpec, m, oneOf, removeAction } from '../../parts/manage';
 import { Space } from '../../parts/space';
 import { Named, StateText } from '../../parts/state';
 import { PageSection } from '../../pf';
@@ -91,6 +91,13 @@ const lunField = (luns: Lun[]): Field => ({
   isRequired: true,
 });
 
+export const startLocksForm = (name: string): FormSpec => ({
+  title: t('start'),
+  intro: t('startHelp', { name }),
+  command: ['vg', 'start', name],
+  run: () => request('POST', path`/cluster/vgs/${name}/start`),
+});
+
 function actionsOf({ name, luns, storages, locking }: Group, free: Lun[], obstacle?: string) {
   const route = path`/cluster/vgs/${name}`;
   const unless = (isSo: boolean, reason: string) => obstacle ?? (isSo ? reason : undefined);
@@ -131,12 +138,7 @@ function actionsOf({ name, luns, storages, locking }: Group, free: Lun[], obstac
       command: ['vg', 'convert', name],
       run: (params) => request('POST', `${route}/convert`, params),
     }),
-    formAction(unless(locking === 'none', t('none')), {
-      title: t('start'),
-      intro: t('startHelp', { name }),
-      command: ['vg', 'start', name],
-      run: () => request('POST', `${route}/start`),
-    }),
+    formAction(unless(locking === 'none', t('none')), startLocksForm(name)),
     removeAction(unless(storages.length > 0, sanText('inUse', { storages: list(storages) })), name, {
       intro: t('removeHelp'),
       typeToConfirm: name,
