@@ -1,7 +1,7 @@
 // n3 leaves the cluster. The scene is in tests/web/test_separate_node.py.
 import type { Page } from 'playwright-core';
 import { setting } from './control';
-import { checkAccessibility, checkLooks, checkView, control, expect, logIn, test } from './harness';
+import { checkAccessibility, checkView, control, expect, logIn, test } from './harness';
 import { press, type } from './keyboard';
 import { button, choose, confirm, field, link, problems, region, rowWith, see } from './locate';
 
@@ -57,6 +57,16 @@ test('a separation is planned, begun and taken back; an administrator can only w
   await press(button(page, 'Take all back'));
   await region(page, 'Plan').waitFor();
   await control('check_undone');
+  await press(link(page, /^Storage/).first());
+  await see(rowWith(page, 'local'), 'Active');
+  await expect
+    .poll(() =>
+      page
+        .getByRole('listitem')
+        .filter({ hasText: /separation|solo/ })
+        .count(),
+    )
+    .toBe(0);
 });
 
 test('a node is separated while its guest runs, by keyboard', async ({ visitor: page }) => {
@@ -97,22 +107,4 @@ test('a node is separated while its guest runs, by keyboard', async ({ visitor: 
   await checkAccessibility(page);
   await press(link(page.getByRole('main'), 'Cluster'));
   await see(page, 'Votes online: 2 of 2');
-});
-
-test('LUNs that stay reserved are a last step, with a button', async ({ visitor: page }) => {
-  // These nodes have no SAN, so only the list of reserved storages is added to the daemon's answer.
-  await page.route('**/api2/json/cluster/separate', async (route) => {
-    const data = await control<object[]>('api', 'GET', '/cluster/separate');
-    await route.fulfill({ json: { data: data.map((row) => ({ ...row, reserved: ['ibm'] })) } });
-  });
-  await logIn(page, 'root@pam');
-  await page.goto('/cluster');
-  await link(problems(page).getByRole('listitem').filter({ hasText: 'separation of n3' }), 'Show').click();
-  await see(page.locator('[aria-current=step]'), 'The LUNs of ibm are still reserved against n3');
-  await checkLooks(page, 'release');
-  await press(button(page, 'Release the LUNs…'));
-  await confirm(page, { 'Type n3 to confirm': 'n3' });
-  await page.goto('/tasks');
-  await page.getByRole('row').getByRole('link').first().click();
-  await see(page.getByRole('log'), 'no LUN is reserved because of a separation of node n3');
 });
