@@ -10,6 +10,7 @@ test('the advice to start the locks is a button', async ({ page }) => {
   const start = button(problems(page), 'Start locks…');
   await on(2, 'sed -i /lvmlockctl_kill_command/d /etc/lvm/lvm.conf /etc/lvm/lvmlocal.conf');
   await page.goto('/storage');
+  await see(problems(page), /^ibm: .*lvmlockctl_kill_command is not set/);
   await start.click();
   await see(dialog(page), 'the locks of ibm');
   await submit(page);

@@ -19,7 +19,9 @@ class WebAdvice(LabCase):
     def make_namesake(self) -> None:
         """A guest creates a group on its LUN. The LVM of n2 sees every disk; that of n1 keeps the lab's filter."""
         lun = san.device(2)
-        self.must(1, f"vgcreate -q --nolocking --config global/use_lvmlockd=0 --devices {lun} ibm {lun}", timeout=120)
+        as_guest = f"-q --nolocking --config global/use_lvmlockd=0 --devices {lun}"
+        # vgcreate refuses the name while /dev/ibm exists.
+        self.must(1, f"mv /dev/ibm /dev/ibm.host && vgcreate {as_guest} ibm {lun} && mv /dev/ibm.host /dev/ibm", timeout=120)
         self.must(2, "sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf && pvesm lun scan", timeout=300)
 
     def test_story(self) -> None:

@@ -2,6 +2,7 @@ import { path } from '../../api';
 import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { Issues, type Issue } from '../../parts/issues';
+import { AdviceButton } from '../problems/advice-button';
 import { problemsOf, type Problem } from './model';
 import { t } from './texts';
 import type { Finding } from './types';
@@ -23,6 +24,7 @@ function issueOf({ key, finding, nodes }: Problem): Issue {
     title: object && !summary.includes(object) ? `${object}: ${summary}` : summary,
     detail: list(nodes) + (action ? `: ${reasonText(action, finding.action_msg)}` : ''),
     since,
+    button: <AdviceButton reports={[finding]} />,
     action: to ? { label: t('open', { name: object }), to } : undefined,
   };
 }

@@ -5,7 +5,7 @@ import type { Health } from '../ceph/types';
 import { groupStorages } from '../storages/model';
 import { withCeph } from './ceph';
 import { foldLostNodes } from './lost-nodes';
-import { listTroubles, troublesOfDoctor } from './model';
+import { listTroubles, troublesOfDoctor, withFinding } from './model';
 
 const problem = (code: string, more: Partial<Problem>): Problem => ({
   code,
@@ -152,4 +152,17 @@ test('a check that has failed is one row, which names the nodes', () => {
     problem('CHECK_FAILED', { node, object: 'lvm', summary: `lvm: late by ${at} s` }),
   );
   expect(troublesOfDoctor(findings, [])).toMatchObject([{ title: 'lvm on n2 and n3 could not be checked' }]);
+});
+
+test("a failed health check is told in the doctor's words", () => {
+  const summary_msg = { code: 'HEALTH_CHECK_FAILED', values: {} };
+  const listed = listTroubles(
+    ibm({ problems: [problem('NO_INODES', { storage: 'ibm', summary: 'a check has failed', summary_msg })] }),
+    [],
+    [],
+  );
+  const titleWith = (object: string) =>
+    listed.map((one) => withFinding(one, [problem('NO_INODES', { check: 'storage', object })]).title);
+  expect(titleWith('ibm')).toEqual(['ibm: NO_INODES']);
+  expect(titleWith('other')).toEqual(['ibm: a check has failed']);
 });

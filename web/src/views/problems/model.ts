@@ -267,6 +267,22 @@ function isExplained({ code, node, object }: Problem, findings: Problem[]): bool
   return code === 'CHECK_FAILED' && !object && has('CLUSTER_DIRECTORY_READ_ONLY');
 }
 
+/** The live list only says that a storage's health check has failed. The doctor tells what it has found. */
+export function withFinding(trouble: Trouble, findings: Problem[]): Trouble {
+  const vague = trouble.reports.find(({ summary_msg }) => summary_msg?.code === 'HEALTH_CHECK_FAILED');
+  const finding = findings.find(
+    (one) => isProblem(one) && one.code === vague?.code && storageOf(one) === trouble.storage,
+  );
+  if (!finding) return trouble;
+  const { title, detail } = troubleOf([trouble.key, [finding]]);
+  return {
+    ...trouble,
+    title: `${trouble.storage}: ${title}`,
+    detail,
+    reports: [...trouble.reports, finding],
+  };
+}
+
 /** What only the doctor finds. */
 export const troublesOfDoctor = (findings: Problem[], known: Trouble[]): Trouble[] =>
   grouped(

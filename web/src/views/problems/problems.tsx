@@ -1,4 +1,3 @@
-import { lazy, Suspense } from 'react';
 import { Link, useLocation } from 'wouter';
 import { path, request, useApi, useChange, useObstacle } from '../../api';
 import { useMay } from '../../api/obstacle';
@@ -7,21 +6,13 @@ import { ActionButton } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
 import { OpenSeparations } from '../separate/entries';
-import { remedyOf } from './advice';
+import { AdviceButton } from './advice-button';
 import type { Trouble } from './model';
 import { t } from './texts';
 import { useCauses } from './use-troubles';
 
 async function acknowledgeAll(alarms: Alarm[]) {
   for (const { id } of alarms) await request('POST', path`/cluster/alarms/${id}/acknowledge`);
-}
-
-const RemedyButton = lazy(async () => ({ default: (await import('./remedy')).RemedyButton }));
-
-function Advice({ reports }: Pick<Trouble, 'reports'>) {
-  const problem = reports.find(remedyOf);
-  const name = problem && remedyOf(problem);
-  return <Suspense>{name && <RemedyButton name={name} problem={problem} />}</Suspense>;
 }
 
 /** All problems, or those of one storage. */
@@ -63,7 +54,7 @@ export function Problems({ storage }: { storage?: string }) {
           action: leadsOn(trouble.action?.to) ? trouble.action : undefined,
           button: (
             <>
-              <Advice reports={trouble.reports} />
+              <AdviceButton reports={trouble.reports} />
               {buttonOf(trouble)}
             </>
           ),

@@ -16,7 +16,14 @@ import type { Storage } from '../storages/model';
 import { useStorages } from '../storages/use-storages';
 import { withCeph } from './ceph';
 import { foldLostNodes, isOffline } from './lost-nodes';
-import { listTroubles, type Trouble, troublesOfDisabled, troublesOfDoctor, worstFirst } from './model';
+import {
+  listTroubles,
+  type Trouble,
+  troublesOfDisabled,
+  troublesOfDoctor,
+  withFinding,
+  worstFirst,
+} from './model';
 import { foldLostPaths } from './san';
 import { t } from './texts';
 
@@ -86,7 +93,7 @@ export function useTroubles(): Trouble[] {
     const known = clusters.reduce(withCeph, listed);
     return worstFirst([
       ...unread(error ?? alarmError ?? doctorError),
-      ...known,
+      ...known.map((trouble) => withFinding(trouble, findings ?? [])),
       ...disabled,
       ...troublesOfDoctor(findings ?? [], known),
     ]);
