@@ -23,7 +23,9 @@ test("a fenced node's storage is shown as fenced", async ({ page }) => {
   await see(row(page, 'sx'), 'Fenced');
   await see(page, 'sx refuses n3');
   await see(page, /has rebooted and rejoined/);
-  expect(await page.getByText(/and has rebooted|Repair and start|has no export/).count()).toBe(0);
+  expect(await page.getByText(/and has rebooted|Repair and start|has no export|pvesm unfence/).count()).toBe(
+    0,
+  );
   expect(await control('pvesm', 'node', 'check')).toMatch(/n3 +fenced/);
   await checkLooks(page, 'fenced-node');
 });

@@ -2,6 +2,7 @@ import { path } from '../../api';
 import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { Issues, type Issue } from '../../parts/issues';
+import { remedyOf } from '../problems/advice';
 import { AdviceButton } from '../problems/advice-button';
 import { problemsOf, type Problem } from './model';
 import { t } from './texts';
@@ -22,7 +23,7 @@ function issueOf({ key, finding, nodes }: Problem): Issue {
     key,
     state: finding.severity === 'error' ? 'failed' : 'warning',
     title: object && !summary.includes(object) ? `${object}: ${summary}` : summary,
-    detail: list(nodes) + (action ? `: ${reasonText(action, finding.action_msg)}` : ''),
+    detail: list(nodes) + (action && !remedyOf(finding) ? `: ${reasonText(action, finding.action_msg)}` : ''),
     since,
     button: <AdviceButton reports={[finding]} />,
     action: to ? { label: t('open', { name: object }), to } : undefined,

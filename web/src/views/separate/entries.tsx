@@ -4,6 +4,7 @@ import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Issues } from '../../parts/issues';
+import type { State } from '../../parts/state';
 import { isFinished } from './model';
 import { separationPath, useSeparateObstacle, useSeparations } from './queries';
 import { t } from './texts';
@@ -18,6 +19,9 @@ export function SeparateButton({ node }: { node: string }) {
   );
 }
 
+/** A separation that waits for the user's next step is no problem, and nothing is at work. */
+const SIGNS: Partial<Record<string, State>> = { running: 'running', waiting: 'pending' };
+
 /** All unfinished separations, or that of one node. */
 export function OpenSeparations({ node: only }: { node?: string }) {
   const open = useSeparations().data?.filter((separation) => !isFinished(separation)) ?? [];
@@ -27,7 +31,7 @@ export function OpenSeparations({ node: only }: { node?: string }) {
         .filter(({ node }) => !only || node === only)
         .map(({ node, state, error }) => ({
           key: node,
-          state: state === 'running' || state === 'waiting' ? 'running' : 'warning',
+          state: SIGNS[state] ?? 'warning',
           title: t('unfinished', { node }),
           detail: reasonText(error),
           action: { label: word('show'), to: separationPath(node) },
