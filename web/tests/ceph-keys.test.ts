@@ -20,6 +20,11 @@ test('without Ceph, no page asks for its health', async ({ page }) => {
   expect(asked.filter((url) => url.includes('/ceph/health'))).toEqual([]);
 });
 
+test('without monitors, the form says that the node has no Ceph of its own', async ({ page }) => {
+  await page.goto('/storage/add/rbd');
+  await see(page, 'has no Ceph cluster of its own. Fill in Monitors and Key.');
+});
+
 test.for(['rbd', 'cephfs'])(
   'a key that Ceph refuses is an error of the field Key: %s',
   async (type, { page }) => {

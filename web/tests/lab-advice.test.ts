@@ -21,12 +21,14 @@ test('the advice to start the locks is a button', async ({ page }) => {
 test('the advice to limit LVM is a button, which tells its result for each node', async ({ page }) => {
   await control('make_namesake');
   await page.goto('/storage');
-  await press(button(problems(page), 'Limit LVM to its own disks…').first());
+  const guard = button(problems(page), 'Limit LVM to its own disks…');
+  await press(guard);
   await see(dialog(page), /LUN 36\d+ab00002 belongs to a guest/);
   await send(page);
   await see(dialog(page), 'n2: LVM is limited');
   await checkLooks(page, 'lvm-guard');
   expect(await takeResult(page)).toMatch(/n1: nothing was changed\s+Its LVM was configured by hand/);
+  expect(await guard.count()).toBe(1);
   const listed = await on(2, 'cat /etc/lvm/devices/system.devices');
   expect([listed.includes('ab00001'), listed.includes('ab00002')]).toEqual([true, false]);
 });

@@ -984,6 +984,7 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: self.record("web").get("state") == "recovery" or self.running("web"), "n1 is given up")
         self.assertIn("storage 'own' is not active where it could run", self.ha("status").out)
+        self.assertEqual([row["reason_about"] for row in self.n2.d.get("/cluster/ha/status/current") if "sid" in row], [{"storage": "own"}])
         self.n1.power_on()
         self.wait_runs("web", self.n1)
         self.cli_refused(self.ha("relocate", "vm:web", "n2", check=False), text="storage 'own'")

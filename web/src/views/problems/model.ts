@@ -31,6 +31,8 @@ type Reports = [Problem, ...Problem[]];
 const ADVICE_FOR_TERMINALS =
   /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE|FENCE_AGAIN|ARM_HA|RESUME_GUEST)/;
 const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
+/** These concern what a LUN holds, which is the same on all nodes, and not its paths. */
+const OF_CONTENT = ['VG_COPY', 'VG_NAMESAKE'];
 
 export const isProblem = ({ severity }: Problem) => severity === 'error' || severity === 'warning';
 
@@ -60,7 +62,7 @@ function actionOf(problem: Problem): Trouble['action'] {
   if (remedyOf(problem) === 'forceUnfence') return undefined;
   if (code === 'LINK_DOWN') return seeWhy('/cluster/links');
   if (isStoppedDrain(problem)) return seeWhy(`${storageAddress(object)}/drain`);
-  if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
+  if (lun) return { label: OF_CONTENT.includes(code) ? word('show') : t('showPaths'), to: path`/san/${lun}` };
   if (job) return seeWhy('/backup');
   if (code === 'TARGET_FAILED') return seeWhy('/notifications');
   if (code.startsWith('HA_')) return seeWhy('/ha');
@@ -135,7 +137,7 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
     id,
     FAILURES.includes(code) || code,
     member,
-    lun && node,
+    OF_CONTENT.includes(code) ? lun : lun && node,
   ]).map((group) => {
     const trouble = { ...troubleOf(group), storage: id };
     const [{ code, lun, member, summary_msg }] = group[1];
