@@ -35,6 +35,7 @@ export function DiskTable({ guest }: { guest: Guest }) {
       title={t('disks')}
       query={{ data: rows, error: null }}
       rowKey={({ key, volume, path: file }) => `${key} ${volume ?? file ?? ''}`}
+      rowName={({ key }) => key}
       buttons={buttons}
       actions={actions}
       columns={[

@@ -1,5 +1,7 @@
+import { useIsMutating } from '@tanstack/react-query';
 import { useState } from 'react';
 import { path, request, useApi, useCluster, useObstacle } from '../../api';
+import type { Params } from '../../api/client';
 import type { Schema } from '../../api/types';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
@@ -17,12 +19,19 @@ interface Preconditions {
   not_allowed_nodes: Record<string, { reason?: string }>;
 }
 
-/** A verdict is about this moment, so none is kept for the next dialog. */
-const FRESH = { gcTime: 0 };
 const WITH_DISKS = { 'with-local-disks': '1' };
 
+/**
+ * A verdict is about this moment, so none is kept for the next dialog.
+ * It is not renewed during the migration, which it would name as an obstacle.
+ */
+function useVerdict<T>(route: string, params: Params, isWanted = true) {
+  const isSent = useIsMutating() > 0;
+  return useApi<T>(route, params, { gcTime: 0, enabled: ({ state }) => isWanted && !(isSent && state.data) });
+}
+
 const DiskChecks = ({ guest, target }: { guest: string; target: string }) => (
-  <Loaded query={useApi<Schema<'MigrationCheck'>>('/cluster/migrate/check', { guest, target }, FRESH)}>
+  <Loaded query={useVerdict<Schema<'MigrationCheck'>>('/cluster/migrate/check', { guest, target })}>
     {({ disks }) => (
       <ul className="stack" aria-label={t('disks')}>
         {disks.map(({ key, volume, path, possible, code, reason }) => (
@@ -52,9 +61,9 @@ export function Migrate({
   onClose: () => void;
 }) {
   const route = path`/nodes/${guest.node}/qemu/${guest.id}/migrate`;
-  const plain = useApi<Preconditions>(route, {}, FRESH);
+  const plain = useVerdict<Preconditions>(route, {});
   const hasLocal = !!guest.running && !isUnderHa && !!plain.data?.local_disks.length;
-  const copying = useApi<Preconditions>(route, WITH_DISKS, { ...FRESH, enabled: hasLocal });
+  const copying = useVerdict<Preconditions>(route, WITH_DISKS, hasLocal);
   const copies = hasLocal && !!copying.data?.allowed_nodes.length;
   const { data, error } = copies ? copying : plain;
   const mayCheckDisks = !useObstacle()({ privilege: 'Sys.Audit', readOnly: true });
