@@ -101,10 +101,18 @@ static const struct {
         { "ha crm-command", "Move or stop a resource; maintenance; disarming" },
 };
 
+/* The help of a group such as `guest disk` also lists `guest disk-xml`. */
+static bool is_listed_in(const Verb *v, const char *group)
+{
+        const char *rest = str_skip(v->name, group);
+
+        return verb_is_in_group(v->name, group) || (rest && *rest == '-' && strchr(group, ' '));
+}
+
 static bool is_folded(const Verb *v, const char *parent)
 {
         for (size_t i = 0; i < ELEMENTSOF(folded_groups); i++)
-                if (verb_is_in_group(folded_groups[i].name, parent) && verb_is_in_group(v->name, folded_groups[i].name))
+                if (verb_is_in_group(folded_groups[i].name, parent) && is_listed_in(v, folded_groups[i].name))
                         return true;
         return false;
 }
@@ -125,7 +133,7 @@ static void print_folded_groups(FILE *f, const char *parent)
 static void print_members(FILE *f, const char *group)
 {
         VERB_EACH (v)
-                if (verb_is_in_group(v->name, group) && !is_folded(v, group))
+                if (is_listed_in(v, group) && !is_folded(v, group))
                         print_summary(f, v);
         print_folded_groups(f, group);
         ALIAS_EACH(a)

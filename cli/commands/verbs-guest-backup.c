@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands that back up and restore libvirt's guests, and those for backup jobs. */
+/* The commands that back up, restore and clone libvirt's guests, and those for backup jobs. */
 #include <time.h>
 
 #include "base/alloc.h"
@@ -153,16 +153,16 @@ static int run_layers(Cli *c)
         return CLI_OK;
 }
 
-static int run_backup(Cli *c)
+static int run_on_guest(Cli *c)
 {
         int r = run_find_guest(c);
 
         return r != 0 ? r : run_task(c);
 }
 
-static const Param backup_params[] = { { .name = "guest", .text = "Name of a libvirt guest on any node." },
-                                       P_BWLIMIT,
-                                       P_END };
+static const Param guest_params[] = { { .name = "guest", .text = "Name of a libvirt guest on any node." },
+                                      P_BWLIMIT,
+                                      P_END };
 static const Param limit_params[] = { P_BWLIMIT, P_END };
 static const Param layers_params[] = {
         { .name = "paths",
@@ -235,11 +235,11 @@ static const Verb backup_verbs[] = {
         { .name = "guest backup",
           .text = "Back up a libvirt guest to a storage. The guest may be running or stopped.",
           .arguments = "guest",
-          .params = backup_params,
+          .params = guest_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/backup",
-          .run = run_backup },
+          .run = run_on_guest },
         { .name = "guest browse",
           .text = "Read files in a guest's backup. It runs guestfish, and only root may do that.",
           .arguments = "volume [command]",
@@ -249,6 +249,15 @@ static const Verb backup_verbs[] = {
           .method = "GET",
           .path = STORAGE "/content/{volume}/layers",
           .run = run_browse },
+        { .name = "guest clone",
+          .text = "Copy a stopped libvirt guest. The new guest gets its own UUID, MAC addresses and volumes.",
+          .arguments = "guest name",
+          .omits = "dry-run",
+          .params = guest_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/clone",
+          .run = run_on_guest },
         { .name = "guest inspect",
           .text = "Show the layers of a guest's backup. Each disk has its method, and the reason for it.",
           .arguments = "volume",

@@ -29,6 +29,7 @@ typedef uint64_t Privileges;
 #define PRIV_VM_ALLOCATE PRIV(24)
 #define PRIV_VM_AUDIT PRIV(25)
 #define PRIV_VM_BACKUP PRIV(26)
+#define PRIV_VM_CLONE PRIV(27)
 #define PRIV_VM_CONFIG_DISK PRIV(31)
 #define PRIV_VM_MIGRATE PRIV(42)
 #define PRIV_VM_POWER PRIV(43)

@@ -201,6 +201,8 @@ typedef struct ModuleHooks {
          * go of the guest. `guest` is a name or a UUID.
          */
         void (*yield_backup)(Job *j, const char *guest, enum guest_change change);
+        /* May refuse the start of this node's libvirt guest. The hook must not block. */
+        int (*check_guest_start)(const Core *c, const char *uuid, struct storaged_error *err);
         /*
          * Finds the files that a move of a libvirt guest's backup has to copy, and returns their lengths by their
          * names. `from` and `to` are volume ids. Returns -EBADMSG if the backup is too damaged to move.

@@ -343,6 +343,18 @@ def guest_restore(w, step, hold):
         w.eventually(w.sh, n, f"pvesm free {volume}")
 
 
+@verb(has_disk, on_files, stopped, words="disk to", owners=LIBVIRT, points=("clone.", "restore.imported", "import."), weight=0.5,
+      routes=("POST /{guest}/clone",))
+def guest_clone(w, step, hold):
+    n, check, name = w.guest.home, checks.watch_source(w, step), f"clone{next(w.numbers)}"
+    log = w.sh(n, f"pvesm guest clone {w.guest.name} {name} --node n{n} --storage {w.id_of(target_of(w, step))} --vmid 800")
+    volumes = dict(re.findall(r"copying vd(\w) to '(.*)'", log))
+    check(w.site.host_path(n, w.path_of(volumes[step.disk])))
+    w.eventually(w.sh, n, f"virsh undefine {name}")
+    for volume in volumes.values():
+        w.eventually(w.sh, n, f"pvesm free {volume}")
+
+
 @verb(has_disk, stopped, is_alone, words="disk to", hold=ByLimit, points=("move.",), is_atomic=True, weight=0)
 def move_file(w, step, hold):
     """Makes a volume of a foreign image with the disk's data."""

@@ -47,3 +47,12 @@ test('it gets a snapshot, is rolled back and starts again', async ({ page }) => 
   await act(page, 'web', 'Start');
   expect(await control('virsh', 'domstate', 'web')).toContain('running');
 });
+
+test('it is cloned once it has stopped', async ({ visitor: page }) => {
+  await logIn(page, 'root@pam');
+  await page.goto('/guests');
+  await act(page, 'web', 'Switch off');
+  await see(rowWith(page, 'web'), 'Stopped');
+  await act(page, 'web', 'Clone', { Name: 'shop' });
+  await see(rowWith(page, 'shop'), 'Stopped');
+});

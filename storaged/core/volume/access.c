@@ -55,16 +55,24 @@ static const unsigned rules[VOLUME_INTENT_MAX] = {
 unsigned volume_access_get_voided(const VolumeAccess *a)
 {
         if (a->intent == TO_TAKE_OVER)
-                return 1u << OP_LOCK_READ | 1u << OP_LOCK_REWRITE;
+                return 1u << OP_LOCK_READ | 1u << OP_LOCK_REWRITE | 1u << OP_LOCK_CLONE;
         if (a->has_op_lock && (rules[a->intent] & NO_READER))
                 return 1u << OP_LOCK_READ | (a->keeps_snapshots ? 0 : 1u << OP_LOCK_READ_CONSTANT);
         return a->intent == TO_RUN && !a->is_move ? 1u << OP_LOCK_READ : 0;
 }
 
+/* Only another node's takeover goes before a clone, because the cloning node's storaged may be down. */
+static bool waits_for_clone(const VolumeAccess *a, const char *cloner)
+{
+        if (a->intent == TO_TAKE_OVER)
+                return str_eq(cloner, a->node);
+        return a->intent == TO_RUN || a->intent == TO_MIGRATE || (rules[a->intent] & NO_READER);
+}
+
 int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const VolumeAccess *a,
                                  struct storaged_error *err)
 {
-        const char *rewriter = holds->of[OP_LOCK_REWRITE].node;
+        const char *rewriter = holds->of[OP_LOCK_REWRITE].node, *cloner = holds->of[OP_LOCK_CLONE].node;
         enum op_lock_kind reader =
                 holds->of[OP_LOCK_READ].node[0] || a->keeps_snapshots ? OP_LOCK_READ : OP_LOCK_READ_CONSTANT;
         bool minds_other_nodes = a->intent != TO_TAKE_OVER && a->intent != TO_RELEASE;
@@ -88,6 +96,11 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
                                  MSG(VOLUME_CHANGED_TASK,
                                      "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish"),
                                  volid, holds->of[OP_LOCK_REWRITE].operation, rewriter);
+        if (*cloner && waits_for_clone(a, cloner))
+                return error_set(err, -EBUSY,
+                                 MSG(VOLUME_BEING_CLONED, "the guest of volume '%s' is being cloned on node '%s': wait "
+                                                          "for that task to finish, or stop it"),
+                                 volid, cloner);
         if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_op_lock)
                 return error_set(
                         err, -EBUSY,

@@ -17,7 +17,7 @@
 #include "core/volume/voided-task.h"
 #include "wire/json-literal.h"
 
-static const char *const kind_names[OP_LOCK_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
+static const char *const kind_names[OP_LOCK_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots", "clone" };
 
 struct OpLock {
         OpLock *next;

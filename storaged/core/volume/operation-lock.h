@@ -15,6 +15,7 @@ enum op_lock_kind {
         OP_LOCK_READ_CONSTANT, /* a read of data that no guest writes: a snapshot, template or ISO image */
         OP_LOCK_REWRITE,       /* a snapshot merge, or an incremental import */
         OP_LOCK_SNAPSHOTS,     /* a change of snapshots, through all its steps */
+        OP_LOCK_CLONE,         /* the clone of a stopped guest. Unlike OP_LOCK_READ, it keeps guests from starting. */
         OP_LOCK_KIND_MAX,
 };
 

@@ -64,40 +64,18 @@ static int blame_parent(Write *w, int code)
 
 /* --- opening the source */
 
-/* Opens the file of an encrypted qcow2 image as raw data, which is the whole disk only if the image stands alone. */
-static int open_opaque(Call *c, const char *path, Disk *ret)
-{
-        ImageInfo info = { 0 };
-        const int r = backup_files_read_header(path, 0, &info);
-
-        if (r < 0)
-                return error_set(c->err, r, MSG(CANNOT_READ, "can't read %s: %s"), path, strerror(-r));
-        if (image_refers_to_files(&info))
-                return error_set(
-                        c->err, -EOPNOTSUPP,
-                        MSG(ENCRYPTED_IMAGE_HAS_LAYERS,
-                            "the encrypted image %s needs other files: make one file of it with `qemu-img convert`"),
-                        path);
-        return disk_open(ret, path, "raw", false, c->err);
-}
-
-/* Opens the argument "source": {"socket"} of a guest's QEMU, or {"path", "format", "qemu-name", "opaque"} of an image.
- */
+/* Opens the argument "source": {"socket"} of a guest's QEMU, or an image as in call-image.c. */
 static int open_source(Call *c, const char *slot, Disk *ret)
 {
-        json_object *source = json_get(c->args, "source");
-        const char *socket = json_get_string(source, "socket"), *path = NULL, *format = NULL;
+        const char *socket = json_get_string(json_get(c->args, "source"), "socket");
+        struct storaged_disk image;
 
         if (socket) {
                 ret->export_name = slot;
                 return disk_open_socket(ret, slot, socket, c->err);
         }
-        TRY(args_absolute_path(source, "path", &path, c->err));
-        TRY(args_string(source, "format", &format, c->err));
-        if (json_get_bool(source, "opaque", false))
-                return open_opaque(c, path, ret);
-        const char *name = json_get_string(source, "qemu-name") ?: path;
-        return disk_open(ret, name, format, false, c->err);
+        TRY(call_find_image(c, &image));
+        return disk_open(ret, image.image, image.format, false, c->err);
 }
 
 /* --- deciding whether the bitmap is trusted */

@@ -160,6 +160,10 @@ int call_backup_write(Call *c);
 int call_backup_check(Call *c);
 int call_backup_send(Call *c);
 
+/* call-image.c. The texts in *ret are borrowed from the call's arguments. */
+int call_find_image(Call *c, struct storaged_disk *ret);
+int call_image_send(Call *c);
+
 /* call-attributes.c */
 int call_copy_attributes(Call *c);
 /* Does the same for one file of a guest backup. Appends what the target can't keep to the reply's open array. */

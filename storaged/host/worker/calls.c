@@ -102,6 +102,7 @@ static const struct {
         { CALL(backup_mark, path), true },
         { CALL(backup_list, path), true },
         { CALL(backup_send, path), true },
+        { CALL(image_send, import_stream), true },
         { CALL(backup_inventory, path), true },
         { CALL(backup_shared, path), true },
         { CALL(backup_fetch, path), true },

@@ -17,12 +17,10 @@
 #include "modules/guest-backup/increment.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/module-state.h"
+#include "modules/guest-backup/original.h"
 #include "modules/guest-backup/stopped.h"
 #include "modules/guest-backup/verify.h"
-#include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/inventory.h"
-#include "modules/guest/places.h"
 #include "modules/libvirt/pull-backup.h"
 #include "wire/backup-name.h"
 #include "wire/error-objects.h"
@@ -77,41 +75,13 @@ int guest_backup_check(Core *c, const BackupSpec *spec, struct storaged_error *e
 
 /* --- finding out what to save */
 
-static int find_guest(Job *j, Backup *b, struct storaged_error *err)
-{
-        const char *name = b->spec->guest;
-
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name, .is_one_domain = true },
-                               &b->guests, err));
-        b->guest = inventory_find_named(&b->guests, name);
-        if (!b->guest)
-                return error_set_about(err, -ENOENT, ABOUT(.guest = name),
-                                       MSG(NODE_HAS_NO_GUEST, "node %s has no guest '%s': see 'pvesm guest list'"),
-                                       job_get_core(j)->node, name);
-        if (b->guest->owner != GUEST_LIBVIRT)
-                return error_set_about(err, -EOPNOTSUPP, ABOUT(.guest = b->guest->id),
-                                       MSG(GUEST_NOT_BELONG_LIBVIRT,
-                                           "guest %s does not belong to libvirt: use the tools of its own manager"),
-                                       b->guest->id);
-        return 0;
-}
-
 static int describe(Job *j, const Backup *b, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_checked(places_make_args(job_get_core(j)));
+        json_object *excluded = json_array();
 
-        JSON_SET(args, J_VALUE("exclude", json_array()));
         VEC_EACH (slot, &b->exclusion.slots)
-                json_array_append(json_get(args, "exclude"), json_string(*slot));
-        return job_guest_agent(j, b->guest, NULL, "backup-describe", TAKE(args), ret, err);
-}
-
-static int fail_changed(const Backup *b, struct storaged_error *err)
-{
-        return error_set_about(
-                err, -EAGAIN, ABOUT(.guest = b->guest->id),
-                MSG(GUEST_CHANGED_AT_BACKUP, "guest %s was started, stopped or given other disks just now: try again"),
-                b->guest->id);
+                json_array_append(excluded, json_string(*slot));
+        return job_original_describe(j, b->guest, JSON_OBJECT(J_VALUE("exclude", excluded)), ret, err);
 }
 
 /* Keeps a disk that the guest does not have out of the backup's name. */
@@ -131,7 +101,7 @@ static int describe_first(Job *j, Backup *b, struct storaged_error *err)
 {
         TRY(describe(j, b, &b->description, err));
         if (json_get_bool(b->description, "active", false) != b->guest->is_running)
-                return fail_changed(b, err);
+                return original_fail_changed(b->guest, err);
         JSON_EACH (slot, json_get(b->description, "excluded")) {
                 strlist_append(&b->manifest.excluded, json_object_get_string(slot));
                 job_log(j, "%s is excluded from the backup", json_object_get_string(slot));
@@ -156,7 +126,7 @@ static int describe_again(Job *j, Backup *b, struct storaged_error *err)
         if (!json_object_equal(json_get(now, "disks"), json_get(b->description, "disks")) ||
             !json_object_equal(json_get(now, "excluded"), json_get(b->description, "excluded")) ||
             !json_object_equal(json_get(now, "active"), json_get(b->description, "active")))
-                return fail_changed(b, err);
+                return original_fail_changed(b->guest, err);
         JSON_SET(b->description, J_COPY("files", now));
         return 0;
 }
@@ -271,7 +241,7 @@ static int copy_running(Job *j, Backup *b, struct storaged_error *err)
 static int copy_stopped(Job *j, Backup *b, struct storaged_error *err)
 {
         AUTO(disk_locks_deinit) DiskLocks locks = { 0 };
-        int r = job_stopped_lock_disks(j, b->guest, json_get(b->description, "disks"), &locks, err);
+        int r = job_stopped_lock_disks(j, b->guest, json_get(b->description, "disks"), READ_FOR_BACKUP, &locks, err);
 
         if (r >= 0)
                 r = copy_disks(j, b, err);
@@ -358,7 +328,7 @@ int job_guest_backup(Job *j, const BackupSpec *spec, json_object **ret, struct s
 
         TRY(guest_backup_check(c, spec, err));
         TRY(exclusion_parse(spec->excluded, &b.exclusion, err));
-        TRY(find_guest(j, &b, err));
+        TRY(job_original_find(j, spec->guest, &b.guests, &b.guest, err));
         if (spec->job && backup_get_postponement(c, b.guest->name, b.guest->uuid) > now_usec())
                 return fail_yielded(&b, err);
         active_backup_enter(&b.active, j, b.guest);

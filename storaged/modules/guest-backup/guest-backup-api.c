@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The routes that back up a libvirt guest, verify a backup, and restore one. */
+/* The routes that back up a libvirt guest, verify and restore a backup, and clone a guest. */
 #include "access/access.h"
 #include "access/users.h"
 #include "api/params-decode.h"
@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "modules/guest-backup/backup-inventory.h"
 #include "modules/guest-backup/backup.h"
+#include "modules/guest-backup/clone.h"
 #include "modules/guest-backup/restore.h"
 #include "modules/guest-backup/verify.h"
 #include "modules/guest/guest-permission.h"
@@ -172,6 +173,49 @@ static const ParamSpec restore_params[] = {
         { 0 },
 };
 
+/* --- cloning */
+
+/* Whoever has rights on a VMID gets them on the volumes that have it in their names. */
+static int permit_clone(const Request *r, struct storaged_error *err)
+{
+        const char *vmid = request_get(r, "vmid"), *storage = request_get(r, "storage");
+
+        TRY(guest_permit(r, PRIV_VM_CLONE, err));
+        TRY(access_require(r->core, r->user, PRIV_VM_ALLOCATE, "/vms", access_name_guest(request_get(r, "name")), err));
+        if (vmid)
+                TRY(access_require(r->core, r->user, PRIV_VM_ALLOCATE, "/vms", vmid, err));
+        return storage ? require_on_storage(r, PRIV_DATASTORE_ALLOCATE_SPACE, storage, err) : 0;
+}
+
+static int run_clone(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        CloneSpec spec = { .user = r->user, .bwlimit = LIMIT_UNSET };
+        AUTO(freep) char *guest = NULL;
+
+        PARAMS_DECODE(&r->params, r->route->params, CloneSpec, &spec);
+        TRY(job_guest_permit(j, r, PRIV_VM_CLONE, &guest, err));
+        spec.guest = guest;
+        TRY(guest_clone_check(r->core, &spec, err));
+        if (!spec.is_dry_run)
+                TRY(job_become_task(j, &(TaskSpec) { r->user, spec.storage }, err));
+        return job_guest_clone(j, &spec, ret, err);
+}
+
+static const ParamSpec clone_params[] = {
+        OPTION(CloneSpec, name, "name", PARAM_STRING, "The name of the new guest.", .flags = PARAM_REQUIRED,
+               .max_length = 200),
+        OPTION(CloneSpec, storage, "storage", PARAM_STRING,
+               "The storage that gets the copies; default: each disk's own.", .complete = "storage"),
+        OPTION(CloneSpec, format, "format", PARAM_ENUM,
+               "The format of the copies; default: the storage's, or qcow2 as before.", .values = formats),
+        OPTION(CloneSpec, is_linked, "linked", PARAM_BOOLEAN,
+               "Share the data of the guest's disks instead of copying it. They must be templates."),
+        OPTION(CloneSpec, vmid, "vmid", PARAM_VMID, "The number in the names of the disks; default: a free one."),
+        OPTION_INTEGER(CloneSpec, bwlimit, "bwlimit", 0, BWLIMIT_MAX, BWLIMIT_TEXT),
+        OPTION(CloneSpec, is_dry_run, "dry-run", PARAM_BOOLEAN, "Change nothing, and answer with the warnings."),
+        { 0 },
+};
+
 const Route guest_backup_routes[] = {
         { "POST", "/nodes/{node}/qemu/{guest}/backup", backup_params,
           .permission = PERMIT_IF(permit_backup, "/vms/{guest}: VM.Backup; on the storage: Datastore.AllocateSpace"),
@@ -196,5 +240,10 @@ const Route guest_backup_routes[] = {
           .permission = PERMIT_IF(permit_restore, "root@pam; with disks-only, Datastore.Allocate on both storages"),
           .description = "Restores a libvirt guest from its backup, onto new volumes.",
           .job = { "qmrestore", "", run_restore } },
+        { "POST", "/nodes/{node}/qemu/{guest}/clone", clone_params,
+          .permission = PERMIT_IF(permit_clone, "/vms/{guest}: VM.Clone; on the new name and VMID: VM.Allocate; on the "
+                                                "storages of the new disks: Datastore.AllocateSpace"),
+          .description = "Copies a stopped libvirt guest into a new guest, which has its own identity and volumes.",
+          .job = { "qmclone", "{guest}", run_clone } },
         { 0 },
 };

@@ -34,16 +34,28 @@ int job_leftovers_of_backup(Job *j, const char *guest, const char *volid, Leftov
                             JSON_OBJECT(J_STRING("guest", guest), J_STRING("volume", volid)), ret, err);
 }
 
-int job_leftovers_of_restore(Job *j, const char *guest, const char *uuid, const StrList *volids, Leftovers *ret,
-                             struct storaged_error *err)
+static json_object *describe_new_guest(const char *guest, const char *uuid, const StrList *volids)
 {
         json_object *volumes = json_array();
 
         VEC_EACH (volid, volids)
                 json_array_append(volumes, json_string(*volid));
-        return write_record(j, &guest_restore_record_kind,
-                            JSON_OBJECT(J_STRING("guest", guest), J_STRING("uuid", uuid), J_VALUE("volumes", volumes)),
-                            ret, err);
+        return JSON_OBJECT(J_STRING("guest", guest), J_STRING("uuid", uuid), J_VALUE("volumes", volumes));
+}
+
+int job_leftovers_of_restore(Job *j, const char *guest, const char *uuid, const StrList *volids, Leftovers *ret,
+                             struct storaged_error *err)
+{
+        return write_record(j, &guest_restore_record_kind, describe_new_guest(guest, uuid, volids), ret, err);
+}
+
+int job_leftovers_of_clone(Job *j, const char *guest, const char *uuid, const StrList *volids, uint32_t link_vmid,
+                           Leftovers *ret, struct storaged_error *err)
+{
+        json_object *record = describe_new_guest(guest, uuid, volids);
+
+        JSON_SET(record, J_BOOL01("clone", true), J_IF(link_vmid > 0, J_UINT("link-vmid", link_vmid)));
+        return write_record(j, &guest_restore_record_kind, record, ret, err);
 }
 
 static int has_record(Job *j, const char *volid, struct storaged_error *err)
@@ -128,12 +140,28 @@ static int remove_volume(Job *j, const char *volid, struct storaged_error *err)
         return r == -ENOENT ? 0 : r;
 }
 
+/* Removes a linked clone that still has the temporary VMID, instead of the name `volid`. */
+static int remove_unnamed_link(Job *j, const char *volid, uint64_t vmid, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *rows = NULL;
+
+        if (vmid == 0 || is_storage_removed(job_get_core(j), volid))
+                return 0;
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_LIST }, storage, JSON_OBJECT(J_UINT("vmid", vmid)), &rows, err));
+        JSON_EACH (row, rows)
+                TRY(remove_volume(j, json_get_string(row, "volid"), err));
+        return 0;
+}
+
 static int settle_restore(Job *j, json_object *record, struct storaged_error *err)
 {
         if (TRY(has_defined_guest(j, record, err)))
                 return 0;
-        JSON_EACH (volid, json_get(record, "volumes"))
+        JSON_EACH (volid, json_get(record, "volumes")) {
+                TRY(remove_unnamed_link(j, json_object_get_string(volid), json_get_uint(record, "link-vmid", 0), err));
                 TRY(remove_volume(j, json_object_get_string(volid), err));
+        }
         return 0;
 }
 
@@ -223,5 +251,5 @@ const BackgroundTask restore_leftovers_background_task = {
         .free_data = free,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,
-        .failure = "can't remove the volumes of the unfinished restore %s",
+        .failure = "can't remove the volumes of the unfinished restore or clone %s",
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Removes what a backup or a restore leaves behind if it fails or is interrupted. Each writes a record on its node
+ * Removes what a backup, restore or clone leaves behind if it fails or is interrupted. Each writes a record on its node
  * before it creates anything. The record stays until the removal has succeeded, so a crash or a dead storage only
  * delays that.
  */
@@ -25,6 +25,12 @@ int job_leftovers_of_backup(Job *j, const char *guest, const char *volid, Leftov
  */
 int job_leftovers_of_restore(Job *j, const char *guest, const char *uuid, const StrList *volids, Leftovers *ret,
                              struct storaged_error *err);
+/*
+ * Does the same for a clone. Its linked volumes first have the temporary VMID `link_vmid`, which must have no volumes
+ * on their storages yet. It is 0 for a full clone.
+ */
+int job_leftovers_of_clone(Job *j, const char *guest, const char *uuid, const StrList *volids, uint32_t link_vmid,
+                           Leftovers *ret, struct storaged_error *err);
 /* Waits until this node has no earlier record of the backup `volid`, whose settling would remove new files, too. */
 int job_leftovers_await(Job *j, const char *volid, struct storaged_error *err);
 /* Removes only the record. */

@@ -9,6 +9,10 @@ typedef struct GuestBackupModuleState {
         /* {a guest's name or UUID: until when it gets no scheduled backup, on the monotonic clock}; or NULL */
         json_object *postponed;
 
+        LIST_HEAD(, Clone) clones; /* clone.c */
+        unsigned n_new_guests;     /* how many guests are being restored or cloned */
+        uint32_t last_vmid;        /* the highest VMID that was chosen for one of them, or 0 */
+
         /* The scheduler's state. */
         BackupPlan plan;
         bool has_plan;    /* the first round has ended */

@@ -3,6 +3,7 @@
 #include "api/route.h"
 #include "core/module.h"
 #include "modules/guest-backup/active.h"
+#include "modules/guest-backup/clone.h"
 #include "modules/guest-backup/leftovers.h"
 #include "modules/guest-backup/module-state.h"
 #include "modules/guest-backup/problems.h"
@@ -47,6 +48,7 @@ const Module guest_backup_module = {
         .hooks = {
                 .yield_backup = job_yield_backup,
                 .has_yielding_backup = has_yielding_backup,
+                .check_guest_start = clone_check_start,
                 .measure_guest_backup = job_relocate_measure,
                 .copy_guest_backup = job_relocate_copy,
                 .free_guest_backup = job_relocate_free,

@@ -23,6 +23,8 @@ static bool is_restore(json_object *record)
 
 static int describe_work(json_object *record, Work w, WorkList *list)
 {
+        if (json_get_bool(record, "clone", false))
+                w.kind = (char *) "guest-clone";
         w.object = WORK_TEXT(record, "guest");
         w.upid = WORK_TEXT(record, "upid");
         return work_list_add(list, &w);
@@ -45,13 +47,14 @@ const RecordKind guest_backup_record_kind = {
 const RecordKind guest_restore_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "guest-restores/*.json",
-        ABOUT("0.6.0", "The volumes of a guest that is being restored. Written before the first of them is created."),
+        ABOUT("0.6.0",
+              "The volumes of a guest that is being restored or cloned. Written before the first of them is created."),
         .decision = "0155",
         FATE(KEPT, KEPT),
         .version = 1,
         .required = KEYS("guest", "upid"),
         .is_valid = is_restore,
-        .remedy = "delete it, and free the volumes of that restore unless a guest has them",
+        .remedy = "delete it, and free the volumes of that restore or clone unless a guest has them",
         WORK("guest-restore", describe_work, 56),
         SETTLED(ON_RETURN, "The node frees the volumes, unless the guest was defined."),
 };

@@ -40,6 +40,13 @@ static bool has_local_disk(Core *c, json_object *disks)
         return false;
 }
 
+int stopped_fail_running(const Guest *g, const char *node, struct storaged_error *err)
+{
+        return error_set_about(err, -EBUSY, ABOUT(.guest = g->id, .node = node),
+                               MSG(GUEST_RUNS_SHUT_DOWN_FIRST, "guest %s runs on node '%s': shut it down first"), g->id,
+                               node);
+}
+
 static int fail_runs_elsewhere(Job *j, const Guest *g, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList defining = STRLIST_INIT;
@@ -81,7 +88,8 @@ static int ask_other_members(Job *j, const char *uuid, Answers *ret, struct stor
  * Refuses a guest that runs on another node, as it does after a plain `virsh migrate`. A node that does not answer
  * matters only for local disks, because a shared volume has a lease that tells where it is in use.
  */
-static int check_runs_nowhere(Job *j, const Guest *g, json_object *disks, struct storaged_error *err)
+static int check_runs_nowhere(Job *j, const Guest *g, json_object *disks, enum read_purpose purpose,
+                              struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
         const NodeAnswer *failed = NULL;
@@ -97,17 +105,26 @@ static int check_runs_nowhere(Job *j, const Guest *g, json_object *disks, struct
                 }
                 TRY(inventory_add_json(&guests, answer->data));
                 there = inventory_find_named(&guests, g->uuid);
+                if (there && there->is_running && purpose == READ_FOR_CLONE)
+                        return stopped_fail_running(g, answer->node, err);
                 if (there && there->is_running)
                         return fail_runs_elsewhere(j, g, answer->node, err);
         }
-        if (failed && has_local_disk(job_get_core(j), disks))
+        if (!failed || !has_local_disk(job_get_core(j), disks))
+                return 0;
+        if (purpose == READ_FOR_CLONE)
                 return error_set_about(
                         err, -EHOSTDOWN, ABOUT(.guest = g->id, .node = failed->node),
-                        MSG(GUEST_MAY_RUN_ON_SILENT_NODE,
-                            "guest %s may run on node '%s', which can't be asked (%s), so its local disks may be "
-                            "outdated: bring that node back, or start the guest, also with `virsh start --paused`"),
+                        MSG(ORIGINAL_MAY_RUN_ON_SILENT_NODE,
+                            "guest %s may run on node '%s', which can't be asked (%s), so its local disks may "
+                            "be outdated: bring that node back"),
                         g->id, failed->node, failed->err.text);
-        return 0;
+        return error_set_about(
+                err, -EHOSTDOWN, ABOUT(.guest = g->id, .node = failed->node),
+                MSG(GUEST_MAY_RUN_ON_SILENT_NODE,
+                    "guest %s may run on node '%s', which can't be asked (%s), so its local disks may be "
+                    "outdated: bring that node back, or start the guest, also with `virsh start --paused`"),
+                g->id, failed->node, failed->err.text);
 }
 
 /* Refuses local disks if another node has the same guest, because nothing tells which node's disks are the newer. */
@@ -130,17 +147,28 @@ static int check_only_copy(Job *j, const Guest *g, json_object *disks, struct st
 }
 
 /* Refuses a volume that the guest could not start on now, because it is outdated or somebody may be writing to it. */
-static int check_idle(Job *j, const VolumeRecords *v, struct storaged_error *err)
+static int check_idle(Job *j, VolumeRecords *v, struct storaged_error *err)
 {
         const VolumeAccess start = { .intent = TO_RUN, .node = job_get_core(j)->node };
         const enum volume_place place = volume_get_place(v, start.node);
 
         if (place != HELD_NOWHERE && place != HELD_HERE)
                 return volume_refuse(v, err);
+        v->holds.of[OP_LOCK_CLONE].node[0] = '\0'; /* a clone only reads, too */
         return volume_access_next(v, &start, err);
 }
 
-static int lock_volume(Job *j, const char *volid, DiskLocks *locks, struct storaged_error *err)
+static int make_lock(Core *c, const char *volid, enum read_purpose purpose, OpLock **ret)
+{
+        if (purpose == READ_FOR_BACKUP)
+                return op_lock_new(c, volid, OP_LOCK_READ, "backup", ret);
+        /* Nobody writes to a template, and the guests of its linked clones must be able to start. */
+        const bool is_template = file_is_template(volid_get_file_name(volid));
+        return op_lock_new(c, volid, is_template ? OP_LOCK_READ_CONSTANT : OP_LOCK_CLONE, "clone", ret);
+}
+
+static int lock_volume(Job *j, const char *volid, enum read_purpose purpose, DiskLocks *locks,
+                       struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *records = NULL;
@@ -149,14 +177,14 @@ static int lock_volume(Job *j, const char *volid, DiskLocks *locks, struct stora
         TRY(job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err));
         TRY(job_read_records(j, volid, &records, err));
         TRY(check_idle(j, records, err));
-        TRY(op_lock_new(job_get_core(j), volid, OP_LOCK_READ, "backup", &hold));
+        TRY(make_lock(job_get_core(j), volid, purpose, &hold));
         op_lock_set_task(hold, job_get_upid(j));
         VEC_APPEND(locks, hold);
         return job_op_lock_publish(j, hold, lock, err);
 }
 
 /* Refuses a disk that a running guest of this node has. Its lease does not tell, because that belongs to the node. */
-static int check_unused_here(Job *j, json_object *disks, struct storaged_error *err)
+static int check_unused_here(Job *j, json_object *disks, enum read_purpose purpose, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory running = { 0 };
 
@@ -167,51 +195,74 @@ static int check_unused_here(Job *j, json_object *disks, struct storaged_error *
                 INVENTORY_EACH (user, &running) {
                         const DiskRef *ref = volid ? guest_find_disk_ref(user, volid) : NULL;
 
-                        if (ref && disk_ref_is_in_use(user, ref) && !ref->is_readonly)
-                                return error_set_about(
-                                        err, -EBUSY, ABOUT(.guest = user->id, .volume = volid),
-                                        MSG(VOLUME_OF_RUNNING_GUEST,
-                                            "the running guest %s has the volume '%s': back up that guest"),
-                                        user->id, volid);
+                        if (!ref || !disk_ref_is_in_use(user, ref) || ref->is_readonly)
+                                continue;
+                        if (purpose == READ_FOR_CLONE)
+                                return stopped_fail_running(user, job_get_core(j)->node, err);
+                        return error_set_about(err, -EBUSY, ABOUT(.guest = user->id, .volume = volid),
+                                               MSG(VOLUME_OF_RUNNING_GUEST,
+                                                   "the running guest %s has the volume '%s': back up that guest"),
+                                               user->id, volid);
                 }
         }
         return 0;
 }
 
-int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, DiskLocks *ret, struct storaged_error *err)
+int job_stopped_lock_disks(Job *j, const Guest *g, json_object *disks, enum read_purpose purpose, DiskLocks *ret,
+                           struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain domain = { 0 };
 
-        TRY(check_runs_nowhere(j, g, disks, err));
+        TRY(check_runs_nowhere(j, g, disks, purpose, err));
         TRY(job_outdated_read_checked(j, g->name, &domain, err));
         TRY(check_only_copy(j, g, disks, err));
         JSON_EACH (disk, disks)
                 if (json_get(disk, "volume"))
-                        TRY(lock_volume(j, json_get_string(disk, "volume"), ret, err));
+                        TRY(lock_volume(j, json_get_string(disk, "volume"), purpose, ret, err));
         if (domain_has_managed_save(job_get_core(j), g->name))
-                job_log(j, "the guest's saved memory is not in the backup, so the disks are as after a power cut");
-        return check_unused_here(j, disks, err);
+                job_log(j, "the guest's saved memory is not in the %s, so the disks are as after a power cut",
+                        purpose == READ_FOR_CLONE ? "clone" : "backup");
+        return check_unused_here(j, disks, purpose, err);
 }
 
-int job_stopped_copy_disk(Job *j, const Guest *g, json_object *disk, BackupCall *write, struct storaged_error *err)
+int job_stopped_find_image(Job *j, const Guest *g, json_object *disk, enum read_purpose purpose, json_object **ret,
+                           struct storaged_error *err)
 {
-        AUTO(backup_call_deinit) BackupCall export = { "export", json_get_string(disk, "volume") };
         const char *slot = json_get_string(disk, "slot"), *format = json_get_string(disk, "format");
         const bool is_opaque = json_get(disk, "encrypted") && !str_eq(format, "raw");
         AUTO(disk_chain_deinit) DiskChain chain = { 0 };
 
         TRY(job_disk_chain_read(j, g, slot, &chain, err));
-        if (chain.origin == CHAIN_OF_STORAGE && !is_opaque)
-                return job_backup_stream(j, &export, write, err);
+        if (chain.origin == CHAIN_OF_STORAGE && !is_opaque) {
+                *ret = NULL;
+                return 0;
+        }
+        if (!chain.qemu_name && purpose == READ_FOR_CLONE)
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        MSG(DISK_NOT_READABLE_FOR_CLONE,
+                            "disk %s is neither a volume nor a file: add its storage to storaged, or detach it"),
+                        slot);
         if (!chain.qemu_name)
                 return error_set(err, -EOPNOTSUPP,
                                  MSG(DISK_ONLY_READ_BY_QEMU,
                                      "disk %s is neither a volume nor a file, so only the guest's QEMU can read it: "
                                      "start the guest, also with `virsh start --paused`"),
                                  slot);
-        JSON_SET(write->args,
-                 J_VALUE("source", JSON_OBJECT(J_COPY("path", disk), J_STRING("format", format),
-                                               J_STRING("qemu-name", chain.qemu_name), J_BOOL01("opaque", is_opaque))));
+        *ret = JSON_OBJECT(J_COPY("path", disk), J_STRING("format", format), J_STRING("qemu-name", chain.qemu_name),
+                           J_BOOL01("opaque", is_opaque));
+        return 0;
+}
+
+int job_stopped_copy_disk(Job *j, const Guest *g, json_object *disk, BackupCall *write, struct storaged_error *err)
+{
+        AUTO(backup_call_deinit) BackupCall export = { "export", json_get_string(disk, "volume") };
+        json_object *image = NULL;
+
+        TRY(job_stopped_find_image(j, g, disk, READ_FOR_BACKUP, &image, err));
+        if (!image)
+                return job_backup_stream(j, &export, write, err);
+        JSON_SET(write->args, J_VALUE("source", image));
         return job_backup_copy(j, write, err);
 }
 

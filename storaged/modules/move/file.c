@@ -300,7 +300,7 @@ static void add_owners(Job *j, json_object *taken)
         }
 }
 
-int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
+int move_choose_vmid_after(Job *j, uint32_t last, uint32_t *ret, struct storaged_error *err)
 {
         AUTO_JSON *taken = json_empty_object();
         AUTO(inventory_deinit) Inventory guests = { 0 };
@@ -315,11 +315,16 @@ int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
                 GUEST_EACH_DISK_REF (n, g)
                         add_number(taken, vmid_of(c, n->volid));
         }
-        for (*ret = FIRST_VMID;; ++*ret) {
+        for (*ret = last < FIRST_VMID ? FIRST_VMID : last + 1;; ++*ret) {
                 (void) snprintf(text, sizeof(text), "%u", *ret);
                 if (!json_get(taken, text))
                         return 0;
         }
+}
+
+int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
+{
+        return move_choose_vmid_after(j, 0, ret, err);
 }
 
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err)

@@ -23,6 +23,8 @@ int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged
 uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name);
 /* Chooses the lowest VMID that no guest, volume or permission uses. */
 int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err);
+/* Like move_choose_vmid(), but the VMID is higher than `last`. */
+int move_choose_vmid_after(Job *j, uint32_t last, uint32_t *ret, struct storaged_error *err);
 
 /* Collects the facts about a file, as source_read() does for a volume. ret->volid gets the path that the guest uses. */
 int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error *err);

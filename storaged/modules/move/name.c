@@ -7,8 +7,10 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "wire/guest.h"
 
+#define CLONE_VMIDS 99000000
 #define LABEL_SIZE 64 /* short enough that the names of snapshots still fit on LVM */
 #define LABEL_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
@@ -123,4 +125,11 @@ int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
                 if (!has_name(s->taken, ret, true) && !has_name(s->awaited, ret, true))
                         return 0;
         }
+}
+
+uint32_t name_make_clone_vmid(const char *digits)
+{
+        AUTO(freep) char *head = xstrndup(digits, 16); /* more would overflow */
+
+        return CLONE_VMID_FIRST + (uint32_t) (strtoull(head, NULL, 16) % CLONE_VMIDS);
 }

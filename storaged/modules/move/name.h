@@ -5,6 +5,7 @@
 #include "wire/volname.h"
 
 #define DISK_NAME_SIZE 256
+#define CLONE_VMID_FIRST 900000000
 
 typedef struct NameSpec {
         const char *from; /* the source's volume id */
@@ -24,3 +25,8 @@ void name_make(const NameSpec *s, const char *label, char ret[static DISK_NAME_S
  * Returns -EEXIST if the name of a cloud-init drive is taken, because such a drive must keep its name.
  */
 int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE]);
+/*
+ * Derives a temporary VMID from random hexadecimal digits. A storage chooses the name of a linked clone itself, so only
+ * such a VMID can be recorded before the clone exists.
+ */
+uint32_t name_make_clone_vmid(const char *digits);

@@ -29,8 +29,6 @@
 #include "wire/image/image.h"
 #include "wire/json-literal.h"
 
-#define CLONE_VMID_FIRST 900000000
-#define CLONE_VMIDS 99000000
 #define NAME_ATTEMPTS 8
 #define NAME_END_BYTES 64
 #define LARGE_BYTES (UINT64_C(8) << 30) /* up to this size, the tables of a qcow2 image cost next to nothing */
@@ -294,7 +292,7 @@ static int announce_clone(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
         AUTO_JSON *rows = NULL;
         int r;
 
-        d->clone_vmid = CLONE_VMID_FIRST + strtoull(m->id, NULL, 16) % CLONE_VMIDS;
+        d->clone_vmid = name_make_clone_vmid(m->id);
         r = move_call(j, VOLUME_LIST, d->plan.storage, make_clone_args(d), &rows, err);
         if (r >= 0 && json_count_rows(rows) == 0)
                 return move_save(j, m, err);

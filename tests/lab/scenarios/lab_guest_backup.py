@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A libvirt guest that writes numbers (tests/lab/ledger.S) is lost and restored three times: from thin LVM to NFS, to RBD, and back."""
+"""A libvirt guest that writes numbers (tests/lab/ledger.S) is lost and restored three times: from thin LVM to NFS, to RBD, and back.
+Then it is cloned."""
 import json
 import re
 import struct
@@ -162,7 +163,7 @@ class GuestBackup(LabCase):
         self.from_the_thin_disk_to_nfs()
         self.from_nfs_to_rbd()
         self.from_rbd_to_a_thin_disk()
-        self.lose_the_target()
+        self.clone_on_thin_disks(self.lose_the_target())
 
     def start_on_a_thin_disk(self):
         libvirt.up(self.lab)
@@ -234,7 +235,23 @@ class GuestBackup(LabCase):
         self.sh("pvesm guest stop web")
         wait_until(lambda: self.sh("pvesm work list --output-format json") == "[]", "the unfinished backup is removed", PATIENCE, 3)
         self.assertEqual(set(self.dump().iterdir()), files)
-        self.stop_and_back_up()
+        return self.stop_and_back_up()[1]
+
+    def clone_on_thin_disks(self, last):
+        """Each clone takes the place of its original, because the helpers above know one guest."""
+        def clone(options):
+            output = self.sh(f"pvesm guest clone web copy {options} 2>&1; virsh undefine web; virsh domrename copy web")
+            return re.search(r"vda (?:to|as) '(.*)'", output)[1]
+
+        template = self.sh(f"pvesm template {clone('')}").strip()
+        self.assertTrue(clone("--linked 1").startswith(template + "/"))
+        self.shared("web.xml").write_text(self.sh("virsh dumpxml web").replace(
+            "<serial type='pty'>", "<serial type='file'><source path='/share/web.numbers' append='on'/>").replace(
+            "<console type='pty'>", "<console type='file'><source path='/share/web.numbers' append='on'/>"))
+        self.sh("virsh define /share/web.xml")
+        self.assertEqual(self.start(), last)
+        self.assertLess(self.thin_size(), SIZE // 2)
+        self.tell("after", f"the linked clone of a full clone has found the numbers up to {last}, and writes on")
 
 
 if __name__ == "__main__":

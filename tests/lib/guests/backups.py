@@ -58,6 +58,14 @@ class WithBackups(WithLibvirt):
         self.d.wait_task(upid, PATIENCE)
         return [disk["volid"] for disk in self.d.done(upid)["disks"]]
 
+    def begin_clone(self, original: str, name: str, **params: object) -> str:
+        return self.d.post(f"/nodes/localhost/qemu/{original}/clone", name=name, **params)
+
+    def clone(self, original: str, name: str, **params: object) -> list[str]:
+        upid = self.begin_clone(original, name, **params)
+        self.d.wait_task(upid, PATIENCE)
+        return [disk["volid"] for disk in self.d.done(upid)["disks"]]
+
     def is_in_backup(self) -> bool:
         return "Backup" in self.virsh("domjobinfo", "web")
 

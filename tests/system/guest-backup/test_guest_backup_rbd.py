@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A libvirt guest on a real Ceph cluster is backed up, running and stopped, and restored onto Ceph."""
+"""A libvirt guest on a real Ceph cluster is backed up, running and stopped, restored onto Ceph, and cloned there."""
 import unittest
 
 from tests.lib.base.harness import main
@@ -28,6 +28,19 @@ class Rbd(WithBackups, CephTest):
         self.same(self.read(second), self.second_data)
         self.virsh("start", "web")
         self.domain_runs_on(first, second)
+
+    def test_full_and_linked_clones(self):
+        self.add_rbd()
+        self.virsh("destroy", "web")
+        expected = [self.read(self.volid), self.second_data]
+        for volid in self.clone("web", "gold", storage="kube"):
+            self.d.pvesm("template", volid)
+        for name, options in (("full", {}), ("linked", {"linked": 1})):
+            volids = self.clone("gold", name, **options)
+            self.assertEqual([volid.startswith("kube:base-") for volid in volids], [name == "linked"] * 2)
+            for volid, data in zip(volids, expected):
+                self.same(self.read(volid), data)
+            self.virsh("start", name)
 
 
 if __name__ == "__main__":

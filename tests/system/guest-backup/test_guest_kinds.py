@@ -129,6 +129,8 @@ class Kinds(WithGuests):
         for name, backup in (("stopped", stopped), ("running", running)):
             self.assertIn("restored guest", self.guest("restore", backup, "--storage", "two", "--name", name).text)
             self.assert_has_data(name)
+        self.guest("clone", "web", "clone", "--storage", "two")
+        self.assert_has_data("clone")
         if self.disks("web"):
             move = "move", "web", "two", "--format", "raw"
             if refuses_move:
@@ -266,6 +268,9 @@ class Restores(WithGuests):
             self.assertEqual(json.loads(Path(stem + "json").read_text())["version"], 2)
             self.guest("restore", backup, "--storage", "two", "--name", "copy-" + fmt)
             self.assert_has_data("copy-" + fmt)
+            self.guest("clone", fmt, "clone-" + fmt)
+            self.assert_has_data("clone-" + fmt)
+            self.assertNotIn(b"\5" * 512, Path(self.disks("clone-" + fmt)[0].find("source").get("file")).read_bytes())
             self.guest("backup", fmt, "--storage", "nas", "--chain", "30")
             run("qemu-io", "--object", KEY, "--image-opts", "-c", "write -P 6 0 4k",
                 f"file.filename={path}," + ("driver=luks,key-secret=key" if fmt == "raw" else "driver=qcow2,encrypt.key-secret=key"))

@@ -120,6 +120,7 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
                 check_move_state(intent, changes);
                 assert_true(!has_op_lock(OP_LOCK_READ) || (voided & 1u << OP_LOCK_READ));
                 assert_true(!has_op_lock(OP_LOCK_REWRITE) || (voided & 1u << OP_LOCK_REWRITE));
+                assert_true(!has_op_lock(OP_LOCK_CLONE) || (intent == TO_TAKE_OVER && (voided & 1u << OP_LOCK_CLONE)));
                 assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
         }
         if (changes) {
@@ -128,7 +129,7 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
                 assert_false(has_op_lock(OP_LOCK_READ_CONSTANT));
         }
         if (intent == TO_MIGRATE)
-                assert_false(volume_move_phase_is_of_merge(v.move_state.state));
+                assert_false(volume_move_phase_is_of_merge(v.move_state.state) || has_op_lock(OP_LOCK_CLONE));
         if (intent == TO_COPY || intent == TO_VIEW)
                 assert_int_not_equal(v.move_state.state, MOVE_PHASE_INCOMPLETE);
         if (intent == TO_COPY)
@@ -164,14 +165,15 @@ static void a_guest_is_never_kept_down_without_a_reason(void **state)
                         bool is_holder = lease_holds(&v.lease, nodes[i]);
                         bool is_lease_available = is_holder || !lease_is_held(&v.lease);
                         bool is_busy = v.move_state.state != MOVE_PHASE_NONE || has_op_lock(OP_LOCK_SNAPSHOTS);
+                        bool is_kept = has_op_lock(OP_LOCK_REWRITE) || has_op_lock(OP_LOCK_CLONE);
 
                         if (is_holder)
                                 assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
                         if (v.is_fenced || v.conflict.code < 0 || is_busy)
                                 continue;
-                        if (!has_op_lock(OP_LOCK_REWRITE) || i > 0)
+                        if (!is_kept || i > 0)
                                 assert_true(ask(TO_TAKE_OVER, nodes[i]) >= 0);
-                        if (!has_op_lock(OP_LOCK_REWRITE) && !v.lease.is_split && is_lease_available)
+                        if (!is_kept && !v.lease.is_split && is_lease_available)
                                 assert_true(ask(TO_RUN, nodes[i]) >= 0);
                 }
 }

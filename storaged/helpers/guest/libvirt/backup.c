@@ -16,6 +16,7 @@
 #include "wire/json-rows.h"
 #include "wire/packed.h"
 #include "wire/secret-name.h"
+#include "wire/traits.h"
 
 #define CHILD_EACH(child, parent, name) \
         for (xmlNode *child = xml_child(parent, name); child; child = xml_next(child->next, name))
@@ -51,6 +52,18 @@ static int describe_encrypted(const xmlNode *disk, json_object *row, struct stor
         return 0;
 }
 
+/* Adds the "size" that the copy of a disk will have, and the bytes that are "used", if libvirt can tell. */
+static void measure_disk(virDomain *domain, json_object *row)
+{
+        const bool is_opaque = json_get(row, "encrypted");
+        virDomainBlockInfo info;
+
+        if (path_is_local(json_get_string(row, "path") ?: "") &&
+            virDomainGetBlockInfo(domain, json_get_string(row, "slot"), &info, 0) == 0)
+                JSON_SET(row, J_UINT("size", is_opaque ? info.physical : info.capacity),
+                         J_UINT("used", info.allocation));
+}
+
 static int add_disk(virDomain *domain, const xmlNode *disk, json_object *args, json_object *disks,
                     struct storaged_error *err)
 {
@@ -59,8 +72,14 @@ static int add_disk(virDomain *domain, const xmlNode *disk, json_object *args, j
         const bool is_stopped = virDomainIsActive(domain) != 1;
         json_object *row = JSON_OBJECT(J_STRING("slot", get_slot(disk)),
                                        J_STRING("format", xml_get(xml_child(disk, "driver"), "type") ?: "raw"));
+        const bool is_for_clone = json_get_bool(args, "for-clone", false);
 
         json_array_append(disks, row);
+        if (is_for_clone && (!is_own || is_sliced))
+                return error_set(err, -EOPNOTSUPP,
+                                 MSG(DISK_CANNOT_BE_CLONED, "its disk %s is shared, passed through, or a slice of an "
+                                                            "image: detach it for the time of the clone"),
+                                 get_slot(disk));
         if (export_is_encrypted(disk) && is_stopped && is_own)
                 TRY(describe_encrypted(disk, row, err));
         else
@@ -70,7 +89,10 @@ static int add_disk(virDomain *domain, const xmlNode *disk, json_object *args, j
                                  MSG(SLICED_DISK_NEEDS_QEMU,
                                      "its disk %s is a slice of an image: start it, also with `virsh start --paused`"),
                                  get_slot(disk));
-        return disk_xml_locate(virDomainGetConnect(domain), disk, json_get(args, "places"), row);
+        TRY(disk_xml_locate(virDomainGetConnect(domain), disk, json_get(args, "places"), row));
+        if (is_for_clone)
+                measure_disk(domain, row);
+        return 0;
 }
 
 /* Whether each disk of `a` that belongs in a backup is also such a disk in `b`. */

@@ -9,7 +9,7 @@
 /*
  * Runs "backup-describe". Returns {"files", "active", "autostart", "disks": [{"slot", "format", "volume"?, "path"?,
  * "encrypted"?}], "excluded": slots, "secrets": names}. Fails if a disk can't be saved, unless args["exclude"] has its
- * slot.
+ * slot. With args["for-clone"], a disk also has its "size" and the bytes that are "used", if libvirt can tell.
  */
 int backup_describe(virDomain *domain, const char *root, json_object *args, json_object **ret,
                     struct storaged_error *err);

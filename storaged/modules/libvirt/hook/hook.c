@@ -430,6 +430,7 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
         const Copy copy = describe_copy(h);
 
         TRY(job_ha_admit_domain(j, h->event.name, err));
+        TRY(MODULES_CHECK(check_guest_start, h->core, h->event.uuid, err));
         TRY(job_definition_check(j, &h->definition, err));
         if (!m->name) {
                 TRY(job_conflicts_check(j, &h->definition.guest, is_announced(h), err));

@@ -2,7 +2,7 @@
 import { path, request } from '../../api';
 import type { Schema } from '../../api/types';
 import { word } from '../../i18n/words';
-import { type FormSpec, m, oneOf } from '../../parts/manage';
+import { type FormSpec, m, named, oneOf } from '../../parts/manage';
 import { type Guest, labelOf } from './queries';
 import { t } from './texts';
 
@@ -57,6 +57,23 @@ export const moveForm = (guest: Guest, storages: string[]): FormSpec => ({
   intro: t('moveDisksHelp', { name: labelOf(guest) }),
   fields: [targetField(storages)],
   run: (params) => request('POST', path`/nodes/${guest.node}/move`, { ...params, guest: guest.id }),
+});
+
+export const cloneForm = (guest: Guest, storages: string[]): FormSpec => ({
+  title: t('clone'),
+  intro: t('cloneHelp', { name: labelOf(guest) }),
+  fields: [
+    { name: 'name', label: word('name'), isRequired: true },
+    { name: 'linked', label: t('linkedClone'), kind: 'flag', help: t('linkedCloneHelp') },
+    {
+      name: 'storage',
+      label: word('storage'),
+      options: [{ value: '', label: t('sameStorage') }, ...named(storages)],
+      when: (values) => values['linked'] === '0',
+    },
+  ],
+  warns: true,
+  run: (params) => request('POST', path`/nodes/${guest.node}/qemu/${guest.id}/clone`, params),
 });
 
 export const importForm = (nodes: string[], storages: string[]): FormSpec => ({

@@ -21,7 +21,7 @@ import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
 import { topPage } from '../top/page';
 import { Disks, disksOf, storageOf } from './disks';
-import { importForm, moveForm, powerForms, recoverForm } from './forms';
+import { cloneForm, importForm, moveForm, powerForms, recoverForm } from './forms';
 import { GuestState } from './guest-state';
 import { Migrate } from './migrate';
 import { aclPathOf, type Guest, guestAddress, labelOf, POLL_MS, useGuests } from './queries';
@@ -118,6 +118,14 @@ export function useGuestActions() {
           ),
         ]),
     ...(targets.length > 0 ? [formAction(obstacle({ needsRoot: true }), moveForm(guest, targets))] : []),
+    ...(guest.owner === 'libvirt'
+      ? [
+          formAction(
+            guest.running ? t('stopToClone') : obstacle({ privilege: 'VM.Clone', path: aclPathOf(guest) }),
+            cloneForm(guest, targets),
+          ),
+        ]
+      : []),
     ...(guest.owner === 'libvirt' && !isUnderHa(guest) ? powerForms(guest) : []).map((form) =>
       formAction(obstacle({ privilege: 'VM.PowerMgmt', path: aclPathOf(guest) }), form),
     ),

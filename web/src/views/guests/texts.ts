@@ -122,6 +122,27 @@ export const t = catalogue({
     '{name} 将立即停止，未保存的数据会丢失。',
     '{name} зупиниться негайно і втратить незбережені дані.',
   ],
+  clone: ['Clone', 'Klonen', '克隆', 'Клонувати'],
+  cloneHelp: [
+    'The copy of {name} gets its own UUID, MAC addresses and disks. {name} cannot start until the copy is done.',
+    'Die Kopie von {name} bekommt eine eigene UUID, eigene MAC-Adressen und Disks. Bis sie fertig ist, kann {name} nicht starten.',
+    '{name} 的副本将拥有自己的 UUID、MAC 地址和磁盘。复制完成前，{name} 无法启动。',
+    'Копія {name} отримає власні UUID, MAC-адреси й диски. Доки копіювання не завершиться, {name} не можна запустити.',
+  ],
+  linkedClone: ['Linked clone', 'Verknüpfter Klon', '链接克隆', 'Пов’язаний клон'],
+  linkedCloneHelp: [
+    'Shares the data of the disks instead of copying it. They must be templates.',
+    'Teilt die Daten der Disks, statt sie zu kopieren. Sie müssen Vorlagen sein.',
+    '共享磁盘数据而不复制。磁盘必须是模板。',
+    'Використовує дані дисків спільно, а не копіює їх. Диски мають бути шаблонами.',
+  ],
+  sameStorage: ['As the original', 'Wie das Original', '与原客户机相同', 'Як в оригіналу'],
+  stopToClone: [
+    'Shut the guest down first.',
+    'Fahren Sie den Gast zuerst herunter.',
+    '请先关闭客户机。',
+    'Спочатку вимкніть машину.',
+  ],
   moveDisks: ['Move all disks', 'Alle Disks verschieben', '移动所有磁盘', 'Перемістити всі диски'],
   moveDisksHelp: [
     'All disks of {name} move, also while it runs. The old ones are kept.',

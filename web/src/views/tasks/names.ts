@@ -44,6 +44,7 @@ export const taskName = catalogue({
   ],
   qmexport: ['Export guest', 'Gast exportieren', '导出客户机', 'Експорт гостя'],
   qmbackup: ['Back up guest', 'Gast sichern', '备份客户机', 'Резервне копіювання гостя'],
+  qmclone: ['Clone guest', 'Gast klonen', '克隆客户机', 'Клонування гостя'],
   qmrestore: ['Restore guest', 'Gast wiederherstellen', '恢复客户机', 'Відновлення гостя'],
   verifybackup: ['Verify backup', 'Sicherung prüfen', '校验备份', 'Перевірка резервної копії'],
   qmigrate: ['Migrate guest', 'Gast migrieren', '迁移客户机', 'Міграція гостя'],
