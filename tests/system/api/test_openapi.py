@@ -77,7 +77,7 @@ class RealAnswers(DaemonTest):
                          {(route["method"], route["path"]) for route in self.d.get("/schema")["routes"]})
 
     def test_everything_that_one_node_can_read(self):
-        """Ceph and LUNs have tests of their own."""
+        """Ceph, LUNs and the backups of libvirt guests have tests of their own."""
         self.d.put("/storage/st", content="images,backup,import")
         pathlib.Path(self.store, "import").mkdir(exist_ok=True)
         pathlib.Path(self.store, "import/a.ovf").write_text("<Envelope><VirtualSystem><VirtualHardwareSection/></VirtualSystem></Envelope>")
@@ -90,6 +90,7 @@ class RealAnswers(DaemonTest):
         admin.post(self.d.at("st", "/activate"), volume=self.volume)
         values = {"node": "n1", "storage": "st", "volume": self.volume, "upid": upid, "userid": "ann@pve", "tokenid": "all", "groupid": "ops",
                   "roleid": "PVEAuditor", "poolid": "lab", "realm": "pve", "timeframe": "hour"}
+        elsewhere = re.compile(r".*/ceph/.*|/cluster/config/join|.*/(layers|guests/restore|guests/backup-definition)")
         for (method, path), operation in openapi.routes().items():
             required = {p["name"]: p["in"] for p in operation["parameters"] if p["required"]}
             is_json = operation["responses"]["200"].get("content", {}).get("application/json")
@@ -97,7 +98,7 @@ class RealAnswers(DaemonTest):
                 pathlib.Path(file := self.tmp + "/disk.raw").write_bytes(bytes(1 << 20))
                 self.assertTrue(self.d.get("/nodes/n1/move", file=file))
                 self.assertEqual(admin.request("GET", "/nodes/n1/move", {"file": file}).status, 403)
-            elif method == "GET" and is_json and "/ceph/" not in path and path != "/cluster/config/join" and required.keys() <= values.keys():
+            elif method == "GET" and is_json and not elsewhere.fullmatch(path) and required.keys() <= values.keys():
                 values["volume"] = "st:import/a.ovf" if path.endswith("/import-metadata") else self.volume
                 with self.subTest(path):
                     client = self.d if "root" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin

@@ -137,8 +137,10 @@ class People(DaemonTest):
         for line, hint in ((f"snapshot lst {DISK}", "did you mean 'pvesm snapshot list'?"),
                            (f"snapshot delete {DISK} one", "did you mean 'pvesm snapshot remove'?"),
                            (f"snapshot show {DISK}", "see `pvesm help snapshot`"),
-                           (f"snapshot {DISK}", "pvesm snapshot add <volume> <snapname> [OPTIONS]")):
-            self.assertEqual(self.refused_with(line)[-1], hint)
+                           (f"snapshot {DISK}", "see `pvesm help snapshot`")):
+            r = self.d.pvesm(*line.split(), check=False)
+            self.assertEqual((r.rc, r.out), (255, ""))
+            self.assertRegex(r.err, rf"^ERROR: unknown command .*; {re.escape(hint)}\n")
         self.assertIn("did you mean 'pvesm vg add'?", self.d.pvesm("vg", "create", check=False).err)
 
     def test_no_holder_does_not_mean_unused(self):

@@ -11,6 +11,7 @@ import shutil
 import signal
 import unittest
 
+from tests.lib.api import openapi
 from tests.lib.base.harness import IS_ASAN, DaemonTest, MiB, main, run, tmpfs, wait_until
 from tests.lib.guests.backups import UUID, WithBackups
 from tests.lib.guests.libvirtd import PATIENCE, has_libvirt
@@ -91,6 +92,13 @@ class Restores(BackupTest):
         self.virsh("define", self.file_of(backup, "xml"))
         self.virsh("start", "web")
         self.guest.writes()
+
+    def test_the_answers_about_a_backup_are_as_described(self):
+        backup = self.back_up()
+        openapi.watch(self.d)
+        self.assertTrue(self.d.get(self.d.at("nas", f"/content/{backup}/layers")))
+        self.assertIn("<name>web</name>", str(self.d.get("/nodes/n1/guests/backup-definition", volume=backup)))
+        self.d.get("/nodes/n1/guests/restore", volume=backup, storage="one", name="copy")
 
     def test_a_copy_runs_beside_its_original(self):
         self.virsh("destroy", "web")
