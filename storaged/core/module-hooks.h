@@ -171,6 +171,10 @@ typedef struct ModuleHooks {
         int (*check_array_fences)(Job *j, const char *node, const char *storage, struct storaged_error *err);
         /* Refuses to put a volume group on a LUN whose array is known to damage data. `lun` is a row of job_luns(). */
         int (*check_array_is_safe)(Job *j, json_object *lun, struct storaged_error *err);
+        /* Returns 0 if the LUN's array has passed a test with its present firmware, 1 if not, or an error. */
+        int (*needs_array_test)(Job *j, json_object *lun, struct storaged_error *err);
+        /* Tests the array of an empty LUN, and logs the verdict. `nodes` is a list with commas, or NULL for all. */
+        int (*test_array)(Job *j, const char *wwid, const char *nodes, struct storaged_error *err);
         /* Refuses to use or remove a LUN that is being tested. */
         int (*check_lun_not_tested)(Job *j, const char *wwid, struct storaged_error *err);
         /* Appends the WWIDs of the LUNs that are being tested. */

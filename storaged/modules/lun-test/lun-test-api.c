@@ -68,15 +68,6 @@ static int refuse_no_result(const char *wwid, struct storaged_error *err)
                                wwid);
 }
 
-/* Asks the first node that sees the LUN for the array's firmware. */
-static bool is_outdated(Job *j, const TestResult *result, json_object *lun)
-{
-        json_object_object_foreach (json_get(lun, "nodes"), node, view)
-                if (json_get_uint(view, "n_active", 0) > 0)
-                        return job_verdicts_is_outdated(j, result, node, view);
-        return false;
-}
-
 static json_object *describe_test(const LunTest *t)
 {
         const bool is_waiting = str_eq(t->step, LUN_TEST_STEP_HOLD);
@@ -115,7 +106,7 @@ static int run_show(Job *j, Request *r, json_object **ret, struct storaged_error
         if (!lun && !shown && !test.wwid)
                 return refuse_no_result(wwid, err);
 
-        const bool has_new_firmware = lun && deciding && is_outdated(j, deciding, lun);
+        const bool has_new_firmware = lun && deciding && job_verdicts_has_new_firmware(j, deciding, lun);
         *ret = JSON_OBJECT(J_STRING("wwid", wwid),
                            J_STRING("verdict", verdict_names[deciding ? deciding->verdict : VERDICT_UNTESTED]),
                            J_IF(deciding, J_STRING("decided-by", deciding->wwid)),

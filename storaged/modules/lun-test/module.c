@@ -5,6 +5,7 @@
 #include "modules/lun-test/follow.h"
 #include "modules/lun-test/journal.h"
 #include "modules/lun-test/record-kinds.h"
+#include "modules/lun-test/run.h"
 #include "modules/lun-test/verdicts.h"
 
 extern const Route lun_test_routes[]; /* lun-test-api.c */
@@ -24,6 +25,8 @@ const Module lun_test_module = {
         .hooks = {
                 .check_array_fences = job_verdicts_check_fences,
                 .check_array_is_safe = job_verdicts_check_safe,
+                .needs_array_test = job_verdicts_need_test,
+                .test_array = job_lun_test_array,
                 .check_lun_not_tested = job_lun_test_check_none,
                 .list_tested_luns = job_lun_test_list_luns,
         },

@@ -77,6 +77,30 @@ static int claim_lun(Job *j, LunTest *t, struct storaged_error *err)
         return job_lun_test_save(j, t, "facts", err);
 }
 
+/* Fills in a new test, and makes the checks that need no lock. */
+static int prepare(Job *j, LunTest *t, const char *wwid, const char *nodes, struct storaged_error *err)
+{
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
+        t->wwid = xstrdup(wwid);
+        TRY(job_lun_test_check_none(j, wwid, err));
+        TRY(job_verdicts_check_readable(j, wwid, err));
+        TRY(job_refusals_choose_nodes(j, t, nodes, err));
+        if (t->is_held && t->nodes.n < 2)
+                return error_set_param(err, -EINVAL, "hold",
+                                       MSG(LUN_TEST_HOLD_ALONE, "a single node can't be fenced: leave out --hold"));
+        TRY(make_id(t, err));
+        checks_init(&t->checks, t->is_held);
+        return 0;
+}
+
+static int run_prepared(Job *j, LunTest *t, json_object **ret, struct storaged_error *err)
+{
+        TRY(job_lun_test_lock(j, t->wwid, t, err));
+        TRY(job_lun_test_check_none(j, t->wwid, err));
+        TRY(claim_lun(j, t, err));
+        return run_steps(j, t, NULL, ret, err);
+}
+
 int job_lun_test_begin(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err)
 {
         AUTO(lun_test_deinit) LunTest t = { .is_held = rq->is_held };
@@ -85,23 +109,39 @@ int job_lun_test_begin(Job *j, const LunTestRequest *rq, json_object **ret, stru
 
         TRY(luns_resolve(c, rq->wwid, wwid, err));
         TRY(check_confirmation(c, wwid, rq->confirm, err));
-        TRY(membership_check_quorum(c->members, err));
-        t.wwid = xstrdup(wwid);
-        TRY(job_lun_test_check_none(j, wwid, err));
-        TRY(job_verdicts_check_readable(j, wwid, err));
-        TRY(job_refusals_choose_nodes(j, &t, rq->nodes, err));
-        if (t.is_held && t.nodes.n < 2)
-                return error_set_param(err, -EINVAL, "hold",
-                                       MSG(LUN_TEST_HOLD_ALONE, "a single node can't be fenced: leave out --hold"));
-        TRY(make_id(&t, err));
-        checks_init(&t.checks, t.is_held);
-
+        TRY(prepare(j, &t, wwid, rq->nodes, err));
         job_rename(j, NULL, wwid);
         TRY(job_become_task(j, &(TaskSpec) { rq->user }, err));
-        TRY(job_lun_test_lock(j, wwid, &t, err));
-        TRY(job_lun_test_check_none(j, wwid, err));
-        TRY(claim_lun(j, &t, err));
-        return run_steps(j, &t, NULL, ret, err);
+        return run_prepared(j, &t, ret, err);
+}
+
+static void log_verdict(const Job *j, const LunTest *t)
+{
+        const enum verdict verdict = checks_judge(&t->checks, t->nodes.n);
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+
+        (void) checks_explain(&t->checks, verdict, &reasons);
+        if (verdict == VERDICT_SOUND)
+                job_log(j, "the array has passed its test");
+        else if (verdict == VERDICT_UNTESTED)
+                job_log(j, "one node can't try a fence: test the array again when there are two");
+        else if (verdict == VERDICT_WEAK)
+                job_log(j, "warning: the array stops a fenced node's writes, but: %s", reasons.data);
+        else if (verdict == VERDICT_CANNOT_FENCE)
+                job_log(j, "warning: the array can't fence a node: %s", reasons.data);
+        else
+                job_log(j, "warning: the array can damage data: %s", reasons.data);
+}
+
+int job_lun_test_array(Job *j, const char *wwid, const char *nodes, struct storaged_error *err)
+{
+        AUTO(lun_test_deinit) LunTest t = { 0 };
+        AUTO_JSON *outcome = NULL;
+
+        TRY(prepare(j, &t, wwid, nodes, err));
+        TRY(run_prepared(j, &t, &outcome, err));
+        log_verdict(j, &t);
+        return 0;
 }
 
 /* --- taking over a test that has begun */

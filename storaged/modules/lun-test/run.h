@@ -17,3 +17,6 @@ typedef struct LunTestRequest {
 int job_lun_test_begin(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);
 int job_lun_test_continue(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);
 int job_lun_test_abort(Job *j, const LunTestRequest *rq, json_object **ret, struct storaged_error *err);
+
+/* The hook test_array, which runs a whole test as a step of another task. */
+int job_lun_test_array(Job *j, const char *wwid, const char *nodes, struct storaged_error *err);

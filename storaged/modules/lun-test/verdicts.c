@@ -105,7 +105,8 @@ int job_verdicts_acknowledge(Job *j, const char *wwid, struct storaged_error *er
         return job_record_write(j, &lun_test_result_record_kind, wwid, record, locked.lock, err);
 }
 
-bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view)
+/* Whether the LUN's array now has another firmware than the tested one. `view` is the LUN as `node` sees it. */
+static bool is_outdated(Job *j, const TestResult *result, const char *node, json_object *view)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(observation_deinit) Observation facts = { 0 };
@@ -114,6 +115,26 @@ bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node
         if (json_get_uint(view, "n_active", 0) == 0 || job_order_facts(j, node, view, &answer, &ignored) < 0)
                 return false;
         return observation_parse(answer, &facts, &ignored) >= 0 && array_has_other_firmware(&result->array, &facts);
+}
+
+bool job_verdicts_has_new_firmware(Job *j, const TestResult *result, json_object *lun)
+{
+        json_object_object_foreach (json_get(lun, "nodes"), node, view)
+                if (json_get_uint(view, "n_active", 0) > 0)
+                        return is_outdated(j, result, node, view);
+        return false;
+}
+
+int job_verdicts_need_test(Job *j, json_object *lun, struct storaged_error *err)
+{
+        AUTO(results_deinit) TestResults results = { 0 };
+
+        TRY(job_verdicts_load(j, &results, err));
+
+        const TestResult *result = results_find_for_lun(&results, lun);
+        const bool has_passed = result && (result->verdict == VERDICT_SOUND || result->verdict == VERDICT_WEAK);
+
+        return !has_passed || job_verdicts_has_new_firmware(j, result, lun);
 }
 
 /* --- fences and new volume groups */
@@ -251,7 +272,7 @@ static void report_array(Doctor *d, const char *name, json_object *lun, const Te
                             &(Problem) { "ARRAY_UNTESTED", SEVERITY_INFO, .lun = json_get_string(lun, "wwid"),
                                          .remedy = action },
                             MSG(ARRAY_NOT_TESTED, "nobody has tested whether array '%s' can fence a node"), name);
-        else if (has_passed && job_verdicts_is_outdated(d->job, result, d->core->node, lun))
+        else if (has_passed && is_outdated(d->job, result, d->core->node, lun))
                 problem_add(&d->problems,
                             &(Problem) { "ARRAY_UNTESTED", SEVERITY_INFO, .lun = json_get_string(lun, "wwid"),
                                          .remedy = action },

@@ -16,10 +16,11 @@ int job_verdicts_store(Job *j, TestResult *result, const ClusterLock *lock, json
                        struct storaged_error *err);
 /* Ends the warning about the weaknesses that this LUN's tests have found. A later test raises it again. */
 int job_verdicts_acknowledge(Job *j, const char *wwid, struct storaged_error *err);
-/* Whether the LUN's array now has another firmware than the tested one. `view` is the LUN as `node` sees it. */
-bool job_verdicts_is_outdated(Job *j, const TestResult *result, const char *node, json_object *view);
+/* Whether the array now has another firmware than the tested one. `lun` is a row of job_luns(). */
+bool job_verdicts_has_new_firmware(Job *j, const TestResult *result, json_object *lun);
 
-/* The hooks check_array_fences and check_array_is_safe. */
+/* The hooks needs_array_test, check_array_fences and check_array_is_safe. */
+int job_verdicts_need_test(Job *j, json_object *lun, struct storaged_error *err);
 int job_verdicts_check_fences(Job *j, const char *node, const char *storage, struct storaged_error *err);
 int job_verdicts_check_safe(Job *j, json_object *lun, struct storaged_error *err);
 /* The doctor's check. */

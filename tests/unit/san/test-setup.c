@@ -10,6 +10,7 @@
 #include "modules/san/vg/setup.h"
 #include "core/storage/definition.h"
 #include "tests/unit/core/two-nodes.h"
+#include "wire/json-literal.h"
 
 static struct {
         bool has_group, has_storage, has_data;
@@ -60,14 +61,25 @@ static int run_setup(Job *j, void *data, json_object **ret, struct storaged_erro
 {
         AUTO_JSON *plan = plan_new();
 
-        (void) data;
+        JSON_SET(plan, J_STRING("wwid", data));
         return job_setup_run(j, plan, ret, err);
+}
+
+static void repeat(Core *c)
+{
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup }, play_on_end, NULL);
 }
 
 static void begin(Core *c)
 {
         world.has_group = world.has_storage = false;
-        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup }, play_on_end, NULL);
+        repeat(c);
+}
+
+static void begin_on_another_lun(Core *c)
+{
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup, .data = (void *) "3601" },
+                  play_on_end, NULL);
 }
 
 static int run_check(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -208,7 +220,33 @@ static void failure_names_its_step(void **state)
                 json_text(status),
                 "\"done\"},{\"name\":\"locks\",\"state\":\"failed\"},{\"name\":\"storage\",\"state\":\"waiting\"}");
         assert_string_equal(json_get_string(unfinished(), "error"), "node n2: played");
-        assert_contains(then(begin), "has an unfinished setup");
+        assert_contains(then(begin_on_another_lun), "has an unfinished setup");
+}
+
+static void check_repeated(Core *c)
+{
+        if (!world.has_storage || unfinished())
+                assert_string_equal(then(repeat), "OK");
+        assert_true(world.has_storage);
+        check_all_or_nothing(c);
+}
+
+static void the_same_request_continues_a_failed_setup(void **state)
+{
+        (void) state;
+        nodes_refuse_each(whole, begin, check_repeated);
+        assert_true(nodes_cuts(PLAY_END, begin, check_repeated) > 15);
+}
+
+static void a_repeated_request_leaves_a_foreign_group_alone(void **state)
+{
+        (void) state;
+        nodes_refuse = "n1 add new";
+        (void) nodes_run(begin);
+        world.info = ",\"uuid\":\"u2\"";
+        assert_contains(then(repeat), "may not be the one");
+        assert_false(world.has_storage);
+        assert_non_null(unfinished());
 }
 
 static void undo_leaves_what_others_made(void **state)
@@ -262,6 +300,8 @@ int main(void)
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(faults_at_each_step, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(failure_names_its_step, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(the_same_request_continues_a_failed_setup, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(a_repeated_request_leaves_a_foreign_group_alone, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(undo_leaves_what_others_made, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(resuming_erases_nothing, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(dry_run_answers_for_each_node, setup, nodes_teardown),

@@ -24,6 +24,9 @@ extern const Procedure lun_remove_procedure;
 /* Resumes the removals that this node was doing when it crashed or stopped, as soon as the cluster has quorum. */
 extern const BackgroundTask lun_remove_background_task;
 
+/* Scans on all nodes, as a step of a job that is a task already. */
+int job_lun_scan_all(Job *j, const char *user, struct storaged_error *err);
+
 /* --- what these jobs share */
 
 #define LUN_LOCK_NAME "storaged-luns"

@@ -4,6 +4,7 @@
 
 #include "modules/san/lun/lun-cluster.h"
 #include "modules/san/lun/lun-job.h"
+#include "modules/san/lun/lun.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
@@ -58,6 +59,15 @@ static int scan_run(Job *j, LunJob *l, json_object **ret, struct storaged_error 
         remove_held(j, l, &answers);
         if (r >= 0)
                 job_luns_reread(j);
+        return r;
+}
+
+int job_lun_scan_all(Job *j, const char *user, struct storaged_error *err)
+{
+        AUTO_JSON *found = NULL;
+        const int r = scan_run(j, &(LunJob) { .user = user }, &found, err);
+
+        luns_touch(job_get_core(j), "all");
         return r;
 }
 

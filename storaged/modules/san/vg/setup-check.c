@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "core/config/config.h"
+#include "core/module.h"
 #include "core/storage/action.h"
 #include "core/storage/dry-run-result.h"
 #include "core/storage/vg-nodes.h"
@@ -23,7 +24,7 @@ int setup_get_pairs(json_object *plan, Pairs *ret)
                 if (value)
                         TRY(pairs_add(ret, key, json_object_get_string(value)));
         /* Mark the storage as shared even on a single node, because other nodes may join later. */
-        return pairs_add(ret, "shared", "1");
+        return pairs_get(ret, "shared") ? 0 : pairs_add(ret, "shared", "1");
 }
 
 const char *setup_get_nodes(json_object *plan)
@@ -87,6 +88,14 @@ static int check_node(json_object *plan, const StrList *bystanders, json_object 
         return json_copy_members(row, json_get(json_get(luns_find_in(matrix, wwid), "nodes"), name), shown);
 }
 
+/* An earlier verdict on the array is no objection to a setup that tests the array again. */
+static int check_array(Job *j, json_object *plan, json_object *lun, struct storaged_error *err)
+{
+        if (json_get_bool(plan, "test", false))
+                return MODULES_CHECK(check_lun_not_tested, j, json_get_string(plan, "wwid"), err);
+        return job_vg_check_test(j, lun, err);
+}
+
 static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
                      struct storaged_error *err)
 {
@@ -107,7 +116,7 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
                 TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         }
         /* Check for guests before advising to erase the LUN. A node that does not answer is refused below. */
-        if (job_vg_check_test(j, luns_find_in(matrix, wwid), &why) < 0 ||
+        if (check_array(j, plan, luns_find_in(matrix, wwid), &why) < 0 ||
             job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
@@ -153,7 +162,6 @@ int job_setup_check(Job *j, json_object *plan, json_object **ret, struct storage
         AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
         AUTO_JSON *verdict = dry_run_result_new();
 
-        job_rename(j, "check", json_get_string(plan, "wwid"));
         JSON_SET(verdict, J_STRING("locking", json_get_string(plan, "locking")));
         TRY(check_fields(j, plan, verdict, err));
         TRY(vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan), &bystanders,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- *   check → vg → locks → storage
+ *   [scan] → [test] → check → vg → locks → storage
  *
  * The journal is the plan with "step", "vg_uuid"?, "node", "time", "upid" and "error"?. It exists from just before the
  * first change until the setup is finished or undone. Two rules protect data:
@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
@@ -28,6 +29,7 @@
 #include "modules/san/vg/vg.h"
 #include "wire/json-literal.h"
 #include "wire/message-codes.h"
+#include "wire/volname.h"
 
 typedef struct Setup {
         json_object *plan;
@@ -61,6 +63,7 @@ static int read_journal(Job *j, const char *storage, json_object **ret, struct s
 
 static int write_journal(Job *j, json_object *plan, struct storaged_error *err)
 {
+        json_object_object_del(plan, "wipe");
         return job_record_write(j, &setup_record_kind, storage_of(plan), plan, job_get_lock(j), err);
 }
 
@@ -182,20 +185,15 @@ static int check_own_group(json_object *plan, json_object *group, struct storage
 /* Checks the storage and the LUN before the first step. A failure here has changed nothing, and leaves no journal. */
 static int check_lun(Job *j, Setup *s, struct storaged_error *err)
 {
-        AUTO_JSON *wipe = json_object_get(json_get(s->plan, "wipe"));
         VgCall call = { .work = VG_CREATE,
                         .vg = vg_of(s->plan),
                         .wwid = json_get_string(s->plan, "wwid"),
                         .locking = json_get_string(s->plan, "locking"),
                         .nodes = setup_get_nodes(s->plan),
-                        .wipe = json_object_get_string(wipe),
+                        .wipe = json_get_string(s->plan, "wipe"),
                         .n_paths = (uint32_t) json_get_uint(s->plan, "paths", 0) };
-        int r;
 
-        r = setup_check_storage(job_get_core(j), s->plan, err);
-        json_object_object_del(s->plan, "wipe");
-        if (r < 0)
-                return r;
+        TRY(setup_check_storage(job_get_core(j), s->plan, err));
         s->vg = vg_new(job_get_core(j), &call);
         if (!s->vg)
                 return error_oom(err);
@@ -270,15 +268,21 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
 
 /* --- defining the storage on the new volume group */
 
+static bool is_defined(const Core *c, json_object *plan)
+{
+        const StorageConfig *s = config_find(c->config, storage_of(plan));
+
+        return s && str_eq(s->type_name, "lvm") && str_eq(storage_config_get(s, "vgname"), vg_of(plan));
+}
+
 static int define_storage(Job *j, void *data, struct storaged_error *err)
 {
         json_object *plan = ((Setup *) data)->plan;
         DefinitionChange change = { .id = storage_of(plan), .type = "lvm", .user = json_get_string(plan, "user") };
-        const StorageConfig *s = config_find(job_get_core(j)->config, change.id);
         AUTO(pairs_deinit) Pairs pairs = { 0 };
         JobCall *call;
 
-        if (s && str_eq(s->type_name, "lvm") && str_eq(storage_config_get(s, "vgname"), vg_of(plan)))
+        if (is_defined(job_get_core(j), plan))
                 return 0;
         if (setup_get_pairs(plan, &pairs) < 0)
                 return error_oom(err);
@@ -301,7 +305,21 @@ static const Step steps[] = {
         { 0 },
 };
 
-static const char *const outline[] = { "check", "vg", "locks", "storage", NULL };
+/* Sets the steps that clients see. `plan` is NULL for a setup that is resumed. */
+static void show_outline(const Job *j, json_object *plan)
+{
+        const char *outline[ELEMENTSOF(steps) + 3] = { 0 };
+        size_t n = 0;
+
+        if (json_get_bool(plan, "scan", false))
+                outline[n++] = "scan";
+        if (json_get_bool(plan, "test", false))
+                outline[n++] = "test";
+        outline[n++] = "check";
+        for (const Step *step = steps; step->name; step++)
+                outline[n++] = step->name;
+        job_plan(j, outline);
+}
 
 static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 {
@@ -369,18 +387,63 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
 static int become_task(Job *j, const char *user, struct storaged_error *err)
 {
         TRY(membership_check_quorum(job_get_core(j)->members, err));
-        TRY(job_become_task(j, &(TaskSpec) { user }, err));
+        return job_become_task(j, &(TaskSpec) { user }, err);
+}
+
+static int lock_groups(Job *j, struct storaged_error *err)
+{
         return job_hold_lock(j, VG_LOCK_NAME, LOCK_WAIT_LONG_USEC, err);
+}
+
+/* Reads the journal of an earlier attempt at the same setup, if there is one. Fails for any other unfinished setup. */
+static int read_earlier_attempt(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        static const char *const fixed[] = { "wwid", "vgname", "locking" };
+        AUTO_JSON *journal = NULL;
+
+        if (!storage_id_is_valid(storage_of(plan), strlen(storage_of(plan)))) /* setup_check_storage() refuses it */
+                return 0;
+        TRY(job_record_read(j, &setup_record_kind, storage_of(plan), &journal, err));
+        for (size_t i = 0; journal && i < ELEMENTSOF(fixed); i++)
+                if (!str_eq(json_get_string(journal, fixed[i]), json_get_string(plan, fixed[i])))
+                        return job_check_no_setup(j, storage_of(plan), err);
+        *ret = TAKE(journal);
+        return 0;
+}
+
+static int run_or_repeat(Job *j, json_object *plan, struct storaged_error *err)
+{
+        AUTO_JSON *earlier = NULL;
+
+        json_object_object_del(plan, "scan");
+        json_object_object_del(plan, "test");
+        job_reach(j, "check");
+        TRY(read_earlier_attempt(j, plan, &earlier, err));
+        if (!earlier)
+                return run_all(j, plan, err);
+        job_log(j, "continuing the unfinished setup of storage '%s'", storage_of(plan));
+        JSON_SET(plan, J_COPY("step", earlier), J_COPY("vg_uuid", earlier), J_COPY("node", earlier),
+                 J_COPY("time", earlier), J_COPY("upid", earlier));
+        return run_rest(j, plan, err);
 }
 
 int job_setup_run(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
 {
-        TRY(setup_check_storage(job_get_core(j), plan, err));
+        AUTO_JSON *earlier = NULL;
+
+        TRY(read_earlier_attempt(j, plan, &earlier, err));
+        /* An earlier attempt may have defined the storage just before it was interrupted. */
+        if (!earlier || !is_defined(job_get_core(j), plan))
+                TRY(setup_check_storage(job_get_core(j), plan, err));
+        if (earlier) /* its LUN may have the group by now, and a test needs an empty LUN */
+                json_object_object_del(plan, "test");
         job_rename(j, NULL, storage_of(plan));
         TRY(become_task(j, json_get_string(plan, "user"), err));
-        job_plan(j, outline);
-        TRY(job_check_no_setup(j, storage_of(plan), err));
-        return finish(j, plan, run_all(j, plan, err), ret, err);
+        show_outline(j, plan);
+        TRY(job_setup_scan(j, plan, err));
+        TRY(job_setup_test_array(j, plan, err));
+        TRY(lock_groups(j, err));
+        return finish(j, plan, run_or_repeat(j, plan, err), ret, err);
 }
 
 int job_setup_resume(Job *j, const char *storage, const char *user, json_object **ret, struct storaged_error *err)
@@ -388,7 +451,8 @@ int job_setup_resume(Job *j, const char *storage, const char *user, json_object 
         AUTO_JSON *plan = NULL;
 
         TRY(become_task(j, user, err));
-        job_plan(j, outline);
+        TRY(lock_groups(j, err));
+        show_outline(j, NULL);
         TRY(read_journal(j, storage, &plan, err));
         JSON_SET(plan, J_STRING("user", user));
         return finish(j, plan, run_rest(j, plan, err), ret, err);
@@ -399,6 +463,7 @@ int job_setup_undo(Job *j, const char *storage, bool is_kept, const char *user, 
         AUTO_JSON *plan = NULL;
 
         TRY(become_task(j, user, err));
+        TRY(lock_groups(j, err));
         job_plan(j, (const char *const[]) { "check", "vg", NULL });
         TRY(read_journal(j, storage, &plan, err));
         if (!is_kept)

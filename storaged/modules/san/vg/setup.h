@@ -5,7 +5,7 @@
  * resumed or undone from any node.
  *
  * The parameters of a setup are its plan: {"wwid", "vgname", "storage", "locking", "user", "paths"?, "wipe"?,
- * "properties": {of the storage}}.
+ * "scan"?, "test"?, "properties": {of the storage}}.
  */
 #include "core/config/pairs.h"
 #include "core/job/steps.h"
@@ -13,7 +13,10 @@
 /* The steps of a setup that follow its check. */
 extern const Procedure setup_procedure;
 
-/* Makes the job a task, and runs a new setup. Changes the plan. */
+/*
+ * Makes the job a task, and runs a setup. If the same setup is unfinished, it continues that one, with the plan's
+ * properties. Changes the plan.
+ */
 int job_setup_run(Job *j, json_object *plan, json_object **ret, struct storaged_error *err);
 /* Makes the job a task, and continues a setup that has failed or was interrupted. */
 int job_setup_resume(Job *j, const char *storage, const char *user, json_object **ret, struct storaged_error *err);
@@ -23,6 +26,13 @@ int job_setup_undo(Job *j, const char *storage, bool is_kept, const char *user, 
 int job_setup_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Fails if the storage has an unfinished setup. */
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
+
+/* --- setup-prepare.c: the optional steps before the first change */
+
+/* Has all nodes scan for new LUNs, if the plan asks for that. Fails if no node sees the plan's LUN afterwards. */
+int job_setup_scan(Job *j, json_object *plan, struct storaged_error *err);
+/* Tests the LUN's array, if the plan asks for that and the array has not passed a test. It takes VG_LOCK_NAME. */
+int job_setup_test_array(Job *j, json_object *plan, struct storaged_error *err);
 
 /* --- setup-check.c: validating the plan of a setup */
 

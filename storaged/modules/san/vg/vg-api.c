@@ -6,12 +6,14 @@
 #include "api/params-decode.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "core/storage/action.h"
 #include "modules/san/lun/lun.h"
 #include "modules/san/vg/setup.h"
 #include "modules/san/vg/vg.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static int check_wipe(const Request *r, struct storaged_error *err)
@@ -53,26 +55,31 @@ static const char *get_or(const Request *r, const char *name, const char *dflt)
         return request_get(r, name) ? request_get(r, name) : dflt;
 }
 
+/* All parameters that are not the setup's own are properties of the storage, which the core checks. */
+static json_object *collect_properties(const Request *r)
+{
+        static const char *const own[] = { "dry-run", "force",      "locking", "paths",          "scan",
+                                           "storage", "test-array", "vgname",  "wipe-signature", "wwid" };
+        json_object *properties = json_empty_object();
+
+        for (size_t i = 0; i < r->params.n; i++)
+                JSON_SET(properties, J_TEXT(r->params.items[i].name, r->params.items[i].value));
+        for (size_t i = 0; i < ELEMENTSOF(own); i++)
+                json_object_object_del(properties, own[i]);
+        return properties;
+}
+
 static json_object *plan_of(const Request *r, const char *wwid)
 {
-        static const char *const keys[] = {
-                "base", "content", "nodes", "on-volume-remove", "saferemove", "snapshot-as-volume-chain", "thin",
-        };
-        AUTO_JSON *plan = json_object_new_object();
-        json_object *properties = json_ensure(plan, "properties", json_object_new_object);
         const char *vg = request_get(r, "vgname");
 
-        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-                if (!properties || json_add_text(properties, keys[i], request_get(r, keys[i])) < 0)
-                        return NULL;
-        if (json_add_string(plan, "wwid", wwid) < 0 || json_add_string(plan, "vgname", vg) < 0 ||
-            json_add_string(plan, "storage", get_or(r, "storage", vg)) < 0 ||
-            json_add_string(plan, "locking", get_or(r, "locking", vg_get_default_locking(r->core))) < 0 ||
-            json_add_int(plan, "paths", params_get_int(&r->params, "paths", 0)) < 0 ||
-            json_add_string(plan, "wipe", request_get(r, "wipe-signature")) < 0 ||
-            json_add_string(plan, "user", r->user) < 0)
-                return NULL;
-        return TAKE(plan);
+        return JSON_OBJECT(J_VALUE("properties", collect_properties(r)), J_STRING("wwid", wwid), J_STRING("vgname", vg),
+                           J_STRING("storage", get_or(r, "storage", vg)),
+                           J_STRING("locking", get_or(r, "locking", vg_get_default_locking(r->core))),
+                           J_INT("paths", params_get_int(&r->params, "paths", 0)),
+                           J_STRING("wipe", request_get(r, "wipe-signature")), J_STRING("user", r->user),
+                           J_BOOL01("scan", params_get_bool(&r->params, "scan", false)),
+                           J_BOOL01("test", params_get_bool(&r->params, "test-array", false)));
 }
 
 static int run_setup(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -83,11 +90,10 @@ static int run_setup(Job *j, Request *r, json_object **ret, struct storaged_erro
         TRY(check_wipe(r, err));
         TRY(luns_resolve(r->core, request_get(r, "wwid"), wwid, err));
         plan = plan_of(r, wwid);
-        if (!plan)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        if (params_get_bool(&r->params, "dry-run", false))
-                return job_setup_check(j, plan, ret, err);
-        return job_setup_run(j, plan, ret, err);
+        if (!params_get_bool(&r->params, "dry-run", false))
+                return job_setup_run(j, plan, ret, err);
+        job_rename(j, "check", wwid);
+        return job_setup_check(j, plan, ret, err);
 }
 
 static int run_list_setups(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -170,6 +176,10 @@ static const ParamSpec setup_params[] = {
         { .name = "saferemove", .type = PARAM_BOOLEAN, .description = "Overwrite volumes that are removed." },
         { .name = "snapshot-as-volume-chain", .type = PARAM_BOOLEAN, .description = "Allow snapshots, with qcow2." },
         { .name = "thin", .type = PARAM_BOOLEAN, .description = "New disks start small, and grow with their data." },
+        { .name = "scan", .type = PARAM_BOOLEAN, .description = "First scan for new LUNs on all nodes." },
+        { .name = "test-array",
+          .type = PARAM_BOOLEAN,
+          .description = "First test the array on this LUN, unless it has passed a test." },
         { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check all fields and each node." },
         { 0 },
 };
@@ -214,8 +224,9 @@ const Route vg_routes[] = {
           .handler = guard_lvm },
         { "GET", "/cluster/lun-setups", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Setups that run or have failed.", .job = { "list", "setups", run_list_setups } },
-        { "POST", "/cluster/lun-setups", setup_params, .permission = SET_UP,
-          .description = "Creates a volume group on a LUN, and a storage on that; a task.",
+        { "POST", "/cluster/lun-setups", setup_params, ROUTE_ANY_PROPERTY, .permission = SET_UP,
+          .description = "Creates a volume group on a LUN, and a storage on that; a task. All properties of the type "
+                         "lvm are accepted, too. The same request continues a setup that has failed.",
           .job = { "lunsetup", "{storage}", run_setup } },
         { "POST", "/cluster/lun-setups/{storage}", .permission = SET_UP,
           .description = "Resumes a setup that has failed; a task.",

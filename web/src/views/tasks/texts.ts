@@ -79,6 +79,8 @@ export const t = catalogue({
 
 /** By the names of the steps in the API. */
 export const stepText = catalogue({
+  scan: ['Scan for LUNs', 'Nach LUNs suchen', '扫描 LUN', 'Знайти LUN'],
+  test: ['Test the array', 'Array testen', '测试阵列', 'Протестувати масив'],
   check: ['Check on all nodes', 'Auf allen Knoten prüfen', '在所有节点上检查', 'Перевірити на всіх вузлах'],
   vg: ['Volume group', 'Volume-Gruppe', '卷组', 'Група томів'],
   locks: [
