@@ -52,10 +52,12 @@ static void print_row(FILE *f, const char *left, const char *text, size_t len)
 
 static void print_summary(FILE *f, const Verb *v);
 
-static void print_overview(FILE *f)
+static void print_overview(FILE *f, bool is_verbose)
 {
         (void) fprintf(f, "USAGE: %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program());
-        if (verb_get_program() == &pvesm_program)
+        if (verb_get_program() == &pvesm_program && !is_verbose)
+                overview_print_everyday(f);
+        else if (verb_get_program() == &pvesm_program)
                 overview_print_pvesm(f);
         else if (verb_get_program() == &pveum_program)
                 overview_print_pveum(f);
@@ -335,7 +337,7 @@ void help_refuse(int answer, const char *const *words, size_t n_words, size_t n_
         }
         if (answer == VERB_E_NONE) {
                 (void) fputs("ERROR: no command specified\n", stderr);
-                print_overview(stderr);
+                print_overview(stderr, false);
         } else if (answer == VERB_E_AMBIGUOUS) {
                 (void) fprintf(stderr, "ERROR: ambiguous command '%s': %s\n", typed.data, names->data);
         } else if (answer == VERB_E_GROUP && n_words == n_used) {
@@ -413,7 +415,7 @@ int help_run(Cli *c)
         int r;
 
         if (!typed || str_eq(typed, "all")) {
-                print_overview(stdout);
+                print_overview(stdout, is_verbose || typed);
                 if (is_verbose || typed)
                         explain_all();
                 return CLI_OK;

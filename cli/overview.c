@@ -8,6 +8,8 @@
 #include "base/macro.h"
 #include "base/vec.h"
 
+#define TASK_COLUMN 20
+
 static const char *const subject_names[] = {
         [SUBJECT_STORAGES] = "Storages",     [SUBJECT_GUESTS] = "Guests",   [SUBJECT_VOLUMES] = "Volumes",
         [SUBJECT_COPIES] = "Copies",         [SUBJECT_MOVING] = "Moving",   [SUBJECT_BACKUPS] = "Backups",
@@ -52,6 +54,37 @@ static void print_subject_line(FILE *f, enum subject subject)
         (void) fputc('\n', f);
 }
 
+const EverydayTask everyday_tasks[] = {
+        { "Find a storage", "scan nfs, scan iscsi, lun list" },
+        { "Manage storages", "add, status, set, remove" },
+        { "Manage volumes", "list, alloc, resize, free, upload" },
+        { "Move disks", "move, drain" },
+        { "Prepare failovers", "fencing prepare, ha enable" },
+        { "Find a problem", "doctor, cluster status, top, task list, report" },
+        { "Handle a lost node", "fence, unfence, holders" },
+        { "With libvirt, without Proxmox VE:" },
+        { "Build a cluster", "cluster create, cluster join" },
+        { "Run guests", "guest list, guest start, guest shutdown, guest migrate" },
+        { "Give guests disks", "guest disk add, guest disk resize, guest disk remove" },
+        { "Take snapshots", "guest snapshot add, guest snapshot rollback" },
+        { "Back up guests", "guest backup, guest restore, backup-job add" },
+        { "Protect guests", "ha add, ha plan, ha status" },
+        { 0 },
+};
+
+void overview_print_everyday(FILE *f)
+{
+        for (const EverydayTask *task = everyday_tasks; task->title; task++)
+                if (task->commands)
+                        (void) fprintf(f, "%-*s%s\n", TASK_COLUMN, task->title, task->commands);
+                else
+                        (void) fprintf(f, "\n%s\n", task->title);
+        (void) fprintf(f,
+                       "\n`%s help NAME` explains a command, noun, subject or code.\n"
+                       "`%s help --verbose` lists all commands, and explains them.\n",
+                       verb_program(), verb_program());
+}
+
 void overview_print_pvesm(FILE *f)
 {
         for (enum subject s = SUBJECT_NONE + 1; s < ELEMENTSOF(subject_names); s++)
@@ -65,10 +98,7 @@ void overview_print_pvesm(FILE *f)
                 label = xasprintf("%.*s ...", first_word_length(v), v->name);
                 (void) fprintf(f, "%-*s%s\n", OVERVIEW_COLUMN, label, v->group_text);
         }
-        (void) fprintf(f,
-                       "\nNouns take list, show, add, set and remove, as in `%s snapshot list`.\n"
-                       "`%s help NAME` explains a command, noun, subject or code; --verbose, all.\n",
-                       verb_program(), verb_program());
+        (void) fprintf(f, "\nNouns take list, show, add, set and remove, as in `%s snapshot list`.\n", verb_program());
 }
 
 /* Returns the name that Proxmox VE's pveum has for a command. That is its last alias of several words, if any. */

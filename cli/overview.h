@@ -7,6 +7,17 @@
 
 #define OVERVIEW_COLUMN 12 /* where the text after a subject or a group begins */
 
+/* A line of the short help. */
+typedef struct EverydayTask {
+        const char *title;
+        const char *commands; /* their names, with commas; NULL: the title is a heading */
+} EverydayTask;
+
+/* Ends with a NULL title. */
+extern const EverydayTask everyday_tasks[];
+
+void overview_print_everyday(FILE *f);
+/* Prints the first words of all commands, by subject. */
 void overview_print_pvesm(FILE *f);
 void overview_print_pveum(FILE *f);
 

@@ -184,7 +184,7 @@ class Verbs(DaemonTest):
 
     def test_apiinfo_and_help(self):
         self.assertEqual(self.d.pvesm("apiinfo").out, "APIVER 17\nAPIAGE 8\n")
-        text = self.d.pvesm("help").out
+        text = self.d.pvesm("help", "--verbose").out.split("Nouns take")[0]
         for verb in ("add", "alloc", "free", "list", "status", "path", "scan", "export", "import", "prune-backups", "set",
                      "remove", "apiinfo", "info", "config", "resize", "clone", "template", "snapshot"):
             self.assertRegex(text, rf"(?m)(^| ){verb}\b")
