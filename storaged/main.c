@@ -17,9 +17,11 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
+#include "api/daemon-options.h"
 #include "api/http/server.h"
 #include "api/http/shutdown.h"
 #include "api/route.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
@@ -314,6 +316,22 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
         return 0;
 }
 
+/* Parses the command line again, after the stored options, so that it overrides them. `a` borrows from `words`. */
+static int arguments_add_stored(Arguments *a, StrList *words, int argc, char **argv)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        strlist_append(words, argv[0]);
+        if (daemon_options_list_words(a->core.root, words, &err) < 0) {
+                log_error("%s", err.text);
+                return err.code;
+        }
+        for (int i = 1; i < argc; i++)
+                strlist_append(words, argv[i]);
+        optind = 0;
+        return arguments_parse(a, (int) words->n, words->items);
+}
+
 /* --- the ways to run */
 
 static int read_stdin(StrBuf *body)
@@ -479,12 +497,16 @@ static int run(const Arguments *a)
 
 int main(int argc, char **argv)
 {
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
         Arguments a;
 
         (void) setvbuf(stderr, NULL, _IOLBF, 0);
         if (arguments_parse(&a, argc, argv) < 0)
                 return 2;
         log_open("storaged", a.log_level);
+        if (!a.core.is_passive && arguments_add_stored(&a, &words, argc, argv) < 0)
+                return 2;
+        log_set_max_level(a.log_level);
         (void) umask(0022);
         /*
          * glibc raises these thresholds when a large block is freed, unless they are set. The 1 MiB buffer of each

@@ -27,13 +27,14 @@ extern const Route machine_routes[];  /* machine-api.c */
 extern const Route transfer_routes[]; /* transfer-api.c */
 extern const Route download_routes[]; /* download-api.c */
 extern const Route chain_routes[];    /* chain-api.c */
+extern const Route daemon_routes[];   /* daemon-api.c */
 
 const Module api_module = {
         .name = "api",
-        .routes =
-                MODULE_ROUTES(schema_routes, storage_routes, node_routes, content_routes, volume_routes, task_routes,
-                              scan_routes, config_routes, action_routes, cluster_routes, cert_routes, login_routes,
-                              realm_routes, tfa_routes, user_routes, token_routes, group_routes, role_routes,
-                              acl_routes, pool_routes, machine_routes, transfer_routes, download_routes, chain_routes),
+        .routes = MODULE_ROUTES(schema_routes, storage_routes, node_routes, content_routes, volume_routes, task_routes,
+                                scan_routes, config_routes, action_routes, cluster_routes, cert_routes, login_routes,
+                                realm_routes, tfa_routes, user_routes, token_routes, group_routes, role_routes,
+                                acl_routes, pool_routes, machine_routes, transfer_routes, download_routes, chain_routes,
+                                daemon_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&login_key_background_task),
 };

@@ -26,9 +26,9 @@ int watchdog_timeout_set(int fd, const char *path, unsigned *timeout_s, struct s
 
         if (get_pretimeout(fd) > 0 && (ioctl(fd, WDIOC_SETPRETIMEOUT, &none) < 0 || get_pretimeout(fd) > 0))
                 return error_set(err, -EOPNOTSUPP,
-                                 MSG(CANNOT_TURN_OFF_PRETIMEOUT_OF,
+                                 MSG(CANNOT_TURN_OFF_PRETIMEOUT,
                                      "can't turn off the pretimeout of %d s of the watchdog %s: load its driver "
-                                     "without one, or name another watchdog in cluster.cfg"),
+                                     "without one, or name another watchdog with `pvesm fencing set --watchdog`"),
                                  get_pretimeout(fd), path);
         if (ioctl(fd, WDIOC_SETTIMEOUT, &timeout) < 0)
                 return error_set(

@@ -84,10 +84,3 @@ static void on_file(Core *c, const BackgroundEvent *e)
 const BackgroundTask options_background_task = { .wake_on = WAKE_ON_START,
                                                  .files = WATCHED_FILES("datacenter.cfg"),
                                                  .on_event = on_file };
-
-int job_set_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
-{
-        static const ClusterFileType file = { "cluster.cfg", "file-cluster_cfg" };
-
-        return job_edit_file(j, &file, edit, &(Change) { &(struct storaged_pair) { "fencing", mode }, 1 }, err);
-}

@@ -17,5 +17,3 @@ int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs
  * until an option is needed.
  */
 extern const BackgroundTask options_background_task;
-/* Writes "fencing: MODE" into cluster.cfg. */
-int job_set_fencing_mode(Job *j, const char *mode, struct storaged_error *err);

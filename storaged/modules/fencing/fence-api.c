@@ -2,15 +2,17 @@
 /* /cluster/fence: cuts a node off all shared storages, and lets it in again. */
 #include <errno.h>
 
+#include "api/option-changes.h"
 #include "api/params-decode.h"
+#include "base/macro.h"
 #include "base/message.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/try.h"
-#include "core/config/options.h"
 #include "core/nodes/nodes.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/fence-status.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/return.h"
 #include "modules/fencing/step.h"
 #include "core/module.h"
@@ -20,14 +22,6 @@ static int run_status(Job *j, Request *r, json_object **ret, struct storaged_err
 {
         (void) r;
         return job_fence_status(j, ret, err);
-}
-
-static int run_set_mode(Job *j, Request *r, json_object **ret, struct storaged_error *err)
-{
-        (void) ret;
-        TRY(node_check_quorum(r->core, NULL, err));
-        TRY(MODULES_CHECK(check_fencing_mode, j, request_get(r, "mode"), err));
-        return job_set_fencing_mode(j, request_get(r, "mode"), err);
 }
 
 static int run_change(Job *j, Request *r, json_object **ret, struct storaged_error *err)
@@ -70,14 +64,44 @@ static int run_step(Job *j, Request *r, json_object **ret, struct storaged_error
 
 static const char *const modes[] = { "manual", "auto", NULL };
 
-static const ParamSpec mode_params[] = {
+/* `arg` is the key in cluster.cfg. */
+static const ParamSpec option_params[] = {
         { .name = "mode",
+          .arg = "fencing",
           .type = PARAM_ENUM,
-          .flags = PARAM_REQUIRED,
           .values = modes,
           .description = "manual, or auto: fence lost nodes, and arm the watchdogs." },
+        { .name = "fence-delay",
+          .arg = "fence-delay",
+          .description = "The seconds for which a node must be lost before it is fenced." },
+        { .name = "watchdog", .arg = "watchdog", .description = "The device on each node; default: /dev/watchdog." },
+        { .name = "watchdog-timeout",
+          .arg = "watchdog-timeout",
+          .description = "The seconds after which the watchdog resets a node." },
+        { .name = "fence-with-pve-ha",
+          .arg = "fence-with-pve-ha",
+          .complete = "0 1",
+          .description = "Where to fence a node that Proxmox VE's HA declares dead: 1, on all shared storages; "
+                         "0, nowhere. Default: on the managed storages where it holds volumes." },
+        { .name = "delete", .flags = PARAM_LIST, .description = "Options that get their default again." },
         { 0 },
 };
+
+static int run_set_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_pair pairs[ELEMENTSOF(option_params)];
+        FencingChange change = { pairs };
+
+        (void) ret;
+        change.n_pairs = (size_t) TRY(option_changes_read(r, pairs, err));
+        if (change.n_pairs == 0)
+                return error_set_param(err, -EINVAL, "mode",
+                                       PUBLIC_MSG(PARAMETER_MISSING, "property is missing and it is not optional"));
+        TRY(node_check_quorum(r->core, NULL, err));
+        if (str_eq(pairs[0].key, "fencing"))
+                TRY(MODULES_CHECK(check_fencing_mode, j, pairs[0].value ?: "manual", err));
+        return job_fencing_change_options(j, &change, err);
+}
 
 static int run_return(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
@@ -123,9 +147,9 @@ const Route fence_routes[] = {
         { "GET", "/cluster/fence", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Which nodes are fenced from which storages, with the proofs.",
           .job = { "fencestatus", "cluster", run_status } },
-        { "PUT", "/cluster/fence", mode_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Turns automatic fencing on or off, in cluster.cfg.",
-          .job = { "options", "fencing", run_set_mode } },
+        { "PUT", "/cluster/fence", option_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Turns automatic fencing on or off, and sets its options in cluster.cfg.",
+          .job = { "options", "fencing", run_set_options } },
         { "POST", "/cluster/fence/{member}", .op = FENCE_NODE, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Cuts a node off all shared storages. The task fails unless each of them proves it.",
           .job = { "fence", "{member}", run_change } },

@@ -54,6 +54,14 @@ static void add_node(const FencingState *fencing_state, const char *node, json_o
                                       J_VALUE("storages", TAKE(rows))));
 }
 
+static json_object *describe_options(const FencingOptions *o)
+{
+        return JSON_OBJECT(
+                J_UINT("fence-delay", o->delay_s), J_STRING("watchdog", o->watchdog),
+                J_UINT("watchdog-timeout", o->watchdog_s),
+                J_IF(o->follows_pve_ha || o->ignores_pve_ha, J_BOOL01("fence-with-pve-ha", o->follows_pve_ha)));
+}
+
 int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
@@ -66,7 +74,8 @@ int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
                 if (entry && !strlist_has(&fencing_state.nodes, node))
                         add_node(&fencing_state, node, nodes);
         *ret = JSON_OBJECT(J_STRING("mode", fencing_state.options.is_automatic ? "auto" : "manual"),
-                           J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)));
+                           J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)),
+                           J_VALUE("options", describe_options(&fencing_state.options)));
         return 0;
 }
 
@@ -262,9 +271,9 @@ static void check_record(Problems *list, const FencingState *fencing_state)
 {
         const Problem off = {
                 "FENCING_NOT_AUTOMATIC", SEVERITY_ERROR, .object = "cluster.cfg",
-                .remedy =
-                        PUBLIC_MSG(DO_CORRECT_CLUSTER_CFG,
-                                   "correct /etc/pve/cluster.cfg; until then no node is fenced or reset automatically"),
+                .remedy = PUBLIC_MSG(
+                        DO_CORRECT_CLUSTER_CFG,
+                        "correct that with `pvesm fencing set`; until then no node is fenced or reset automatically"),
                 .alarm = { "fencing-off", .is_shared = true }
         };
 

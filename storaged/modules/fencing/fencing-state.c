@@ -19,6 +19,7 @@
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/config/cluster-file.h"
 #include "core/config/oversize.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
@@ -91,24 +92,13 @@ static const char *check_option(const char *key, const char *value)
  */
 static const OptionsFormat options_format = { .check = check_option };
 
-static int load_options(const Paths *p, FencingOptions *o)
+/* `ignored` may be NULL. */
+static int parse_options(const char *text, size_t len, FencingOptions *o, IgnoredLines *ignored)
 {
-        AUTO(freep) char *path = NULL, *text = NULL;
-        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO_JSON *lines = NULL;
-        size_t len = 0;
-        int r;
-
-        path = xasprintf("%s/cluster.cfg", p->cluster);
 
         *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
-        r = file_cache_read(path, OPTIONS_MAX, &text, &len);
-        (void) oversize_note("cluster.cfg", r, OPTIONS_MAX, NULL);
-        if (r >= 0 || r == -ENOENT)
-                r = TRY(datacenter_parse(text ?: "", len, &options_format, &lines, &ignored));
-        if (r < 0)
-                return r;
-        ignored_report("cluster.cfg", &ignored);
+        TRY(datacenter_parse(text, len, &options_format, &lines, ignored));
         json_object_object_foreach (lines, key, item) {
                 const char *value = json_object_get_string(item), *remedy = take_option(o, key, value);
                 char shown[64];
@@ -120,6 +110,33 @@ static int load_options(const Paths *p, FencingOptions *o)
         }
         o->is_automatic &= !o->error[0];
         return 0;
+}
+
+static int load_options(const Paths *p, FencingOptions *o)
+{
+        AUTO(freep) char *path = xasprintf("%s/cluster.cfg", p->cluster), *text = NULL;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        size_t len = 0;
+        const int r = file_cache_read(path, OPTIONS_MAX, &text, &len);
+
+        (void) oversize_note("cluster.cfg", r, OPTIONS_MAX, NULL);
+        TRY(parse_options(text ?: "", len, o, &ignored));
+        if (r < 0 && r != -ENOENT)
+                return r;
+        ignored_report("cluster.cfg", &ignored);
+        return 0;
+}
+
+static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
+{
+        AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
+                                 .stall_usec = membership_get_stall_usec(c->members),
+                                 .split_option = membership_get_split_option(c->members),
+                                 .has_ha = has_ha };
+
+        fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
+        facts.watchdog_s = o->watchdog_s;
+        o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
 }
 
 static void check_options(Aside *work)
@@ -141,6 +158,41 @@ static void on_file(Core *c, const BackgroundEvent *e)
 const BackgroundTask fencing_options_background_task = { .wake_on = WAKE_ON_START,
                                                          .files = WATCHED_FILES("cluster.cfg"),
                                                          .on_event = on_file };
+
+/* --- changing the options */
+
+static int edit_options(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        const FencingChange *change = data;
+        const Core *c = job_get_core(j);
+        FencingOptions next;
+
+        if (datacenter_edit(text, len, change->pairs, change->n_pairs, to) < 0 ||
+            parse_options(to->data, to->len, &next, NULL) < 0)
+                return error_oom(err);
+        complete_options(c, change->is_for_ha || ha_is_used(c), &next);
+        /* The mode alone can always be set, so that no other line of the file keeps fencing from being turned off. */
+        const bool sets_only_mode = change->n_pairs == 1 && str_eq(change->pairs[0].key, "fencing");
+        if (next.error[0] && (change->is_for_ha || !sets_only_mode))
+                return error_set(err, -EINVAL, "%s", next.error);
+        return 0;
+}
+
+int job_fencing_change_options(Job *j, const FencingChange *change, struct storaged_error *err)
+{
+        static const ClusterFileType file = { "cluster.cfg", "file-cluster_cfg" };
+        FencingChange copy = *change;
+
+        for (const struct storaged_pair *p = change->pairs; p < change->pairs + change->n_pairs; p++) {
+                const char *remedy = p->value ? take_option(&(FencingOptions) { 0 }, p->key, p->value) : NULL;
+
+                if (remedy)
+                        return error_set_param(err, -EINVAL, p->key,
+                                               MSG(INVALID_FENCING_OPTION, "invalid %s '%.64s': use %s"), p->key,
+                                               p->value, remedy);
+        }
+        return job_edit_file(j, &file, edit_options, &copy, err);
+}
 
 /* --- loading and saving the fencing state in the cluster directory */
 
@@ -195,18 +247,6 @@ static int load(Core *c, void *data, struct storaged_error *err)
         TRY(removed_load(&c->paths, &r->removed, err));
         TRY(load_nodes(c, r, err));
         return fenced_load(&c->paths, &r->fenced, err);
-}
-
-static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
-{
-        AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
-                                 .stall_usec = membership_get_stall_usec(c->members),
-                                 .split_option = membership_get_split_option(c->members),
-                                 .has_ha = has_ha };
-
-        fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
-        facts.watchdog_s = o->watchdog_s;
-        o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
 }
 
 int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct storaged_error *err)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What the cluster directory knows for fencing: the nodes, their addresses and keys, who is fenced, and cluster.cfg. */
+#include <storaged/types.h>
+
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/nodes/fenced.h"
@@ -38,6 +40,15 @@ typedef struct FencingState {
  * its options are needed.
  */
 extern const BackgroundTask fencing_options_background_task;
+
+typedef struct FencingChange {
+        const struct storaged_pair *pairs; /* keys of cluster.cfg; a value of NULL restores the default */
+        size_t n_pairs;
+        bool is_for_ha; /* the options must suit HA, even if it has no resource yet */
+} FencingChange;
+
+/* Writes options into cluster.cfg. Refuses values with which `fencing: auto` would not be in force. */
+int job_fencing_change_options(Job *j, const FencingChange *change, struct storaged_error *err);
 
 void fencing_state_deinit(FencingState *r);
 int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err);

@@ -75,7 +75,8 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         if (w->fd < 0)
                 return error_set(
                         err, -errno,
-                        MSG(CANNOT_OPEN_WATCHDOG, "can't open the watchdog %s: %m; name an unused one in cluster.cfg"),
+                        MSG(CANNOT_OPEN_WATCHDOG_NAME_ANOTHER,
+                            "can't open the watchdog %s: %m; name an unused one with `pvesm fencing set --watchdog`"),
                         path);
         TRY(watchdog_timeout_set(w->fd, path, &timeout_s, err));
         /* Check the timeout that the driver has actually set, because it may have rounded the value up. */

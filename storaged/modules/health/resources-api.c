@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "api/option-changes.h"
 #include "api/request.h"
 #include "api/visible.h"
 #include "base/alloc.h"
@@ -161,7 +162,7 @@ static int run_options(Job *j, Request *r, json_object **ret, struct storaged_er
         return 0;
 }
 
-/* The options that can be set. `delete` must stay the last row. */
+/* The options of datacenter.cfg that storaged uses. */
 static const ParamSpec option_params[] = {
         { .name = "ha",
           .complete = "shutdown_policy=conditional shutdown_policy=freeze shutdown_policy=failover "
@@ -175,6 +176,8 @@ static const ParamSpec option_params[] = {
                          "default: /var/lib/libvirt/images." },
         { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
         { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },
+        { .name = "http_proxy", .description = "The proxy for downloads and webhooks, as http://HOST:PORT." },
+        { .name = "next-id", .description = "The range of the ids for new guests, as lower=100,upper=1000000." },
         { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to delete." },
         { 0 },
 };
@@ -182,35 +185,11 @@ static const ParamSpec option_params[] = {
 static int run_set_options(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
         struct storaged_pair pairs[ELEMENTSOF(option_params)];
-        AUTO(strlist_deinit) StrList unset = STRLIST_INIT;
-        size_t n = 0;
+        const int n = TRY(option_changes_read(r, pairs, err));
 
         (void) ret;
-        if (strlist_split(&unset, request_get(r, "delete") ?: "", ",; ") < 0)
-                return error_oom(err);
-        for (const ParamSpec *p = option_params; p[1].name; p++) {
-                const char *value = request_get(r, p->name);
-
-                if (value && strlist_has(&unset, p->name))
-                        return error_set_param(err, -EINVAL, "delete",
-                                               MSG(CANNOT_SET_DELETED_ONCE, "'%s' can't be set and deleted at once"),
-                                               p->name);
-                if (value || strlist_has(&unset, p->name))
-                        pairs[n++] = (struct storaged_pair) { p->name, value };
-        }
-        for (size_t i = 0; i < unset.n; i++) {
-                const ParamSpec *p = option_params;
-
-                while (p[1].name && !str_eq(p->name, unset.items[i]))
-                        p++;
-                if (!p[1].name)
-                        return error_set_param(err, -EINVAL, "delete",
-                                               MSG(STORAGED_NOT_SET_OPTION,
-                                                   "storaged does not set the option '%.64s': edit datacenter.cfg"),
-                                               unset.items[i]);
-        }
         TRY(node_check_quorum(r->core, NULL, err));
-        return job_change_options(j, pairs, n, err);
+        return job_change_options(j, pairs, (size_t) n, err);
 }
 
 /* Lists the VMIDs that have a configuration, as the keys of `numbers`. */
@@ -278,7 +257,7 @@ static int run_next_id(Job *j, Request *r, json_object **ret, struct storaged_er
         if (!wanted && vmid >= upper)
                 return error_set(
                         err, -EBUSY,
-                        MSG(NO_GUEST_ID_BELOW_FREE, "no guest id below %lld is free: change next-id in datacenter.cfg"),
+                        MSG(NO_FREE_GUEST_ID_BELOW, "no guest id below %lld is free: run `pvesm option set --next-id`"),
                         (long long) upper);
         *ret = json_object_new_string(text); /* reply with a string, because the client go-proxmox fails on a number */
         return *ret ? 0 : error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));

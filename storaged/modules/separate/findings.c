@@ -17,9 +17,9 @@ static const struct {
                                                                       "and be able to control its services") },
         [FINDING_OTHER_SEPARATION] = { "OTHER_SEPARATION",
                                        MSG(FINISH_ABORT_ONE_FIRST, "finish or abort that one first") },
-        [FINDING_AUTOMATIC_FENCING] = { "AUTOMATIC_FENCING", MSG(TURN_FENCING_OFF_CLUSTER_CFG,
-                                                                 "turn fencing off in cluster.cfg until the node is "
-                                                                 "separated, and disarm HA if you use it") },
+        [FINDING_AUTOMATIC_FENCING] = { "AUTOMATIC_FENCING", MSG(TURN_FENCING_OFF_FOR_SEPARATION,
+                                                                 "disarm HA if you use it, and run `pvesm fencing set "
+                                                                 "--mode manual` until the node is separated") },
         [FINDING_HA] = { "HA", MSG(REMOVE_NODE_GUESTS_HA_CONFIG,
                                    "remove the node and its guests from the HA configuration") },
         [FINDING_REPLICATION] = { "REPLICATION",

@@ -209,6 +209,23 @@ static bool is_ha(const char *value)
         return str_eq(rest, "overcommit=0") || str_eq(rest, "overcommit=1") || (rest != value && !*rest);
 }
 
+/* Validates a new value of `next-id`, with the limits of Proxmox VE. */
+static bool is_id_range(const char *value)
+{
+        AUTO(strlist_deinit) StrList parts = STRLIST_INIT;
+        int64_t lower = 100, upper = 1000000;
+
+        if (strlist_split(&parts, value, ",") < 0 || parts.n == 0 || parts.n > 2)
+                return false;
+        VEC_EACH (part, &parts) {
+                const char *low = str_skip(*part, "lower="), *number = low ?: str_skip(*part, "upper=");
+
+                if (!number || parse_i64(number, low ? &lower : &upper) < 0)
+                        return false;
+        }
+        return lower >= 100 && lower < upper && upper <= 1000000000;
+}
+
 const char *datacenter_check_option(const char *key, const char *value)
 {
         if (str_has_control(value))
@@ -218,6 +235,10 @@ const char *datacenter_check_option(const char *key, const char *value)
                            "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24");
         if (str_eq(key, "ha") && !is_ha(value))
                 return USE_POLICY;
+        if (str_eq(key, "http_proxy") && (!str_skip(value, "http://") || strchr(value, ' ')))
+                return MSG(USE_PROXY_URL, "use http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT");
+        if (str_eq(key, "next-id") && !is_id_range(value))
+                return MSG(USE_ID_RANGE, "use lower=N,upper=M, where N is at least 100, and M is larger");
         return check_datacenter(key, value);
 }
 
