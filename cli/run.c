@@ -337,18 +337,23 @@ int run_warned(Cli *c)
         return r != 0 ? r : cli_show(c, a.data);
 }
 
+int run_show_trial(Cli *c, json_object *verdict)
+{
+        int r = CLI_OK;
+
+        if (c->format == OUTPUT_TEXT)
+                show_trial(c, verdict);
+        else
+                r = cli_show(c, verdict);
+        return r == CLI_OK && !json_get_bool(verdict, "ok", false) ? CLI_FOUND : r;
+}
+
 static int run_trial(Cli *c)
 {
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         int r = cli_call_verb(c, &a);
 
-        if (r != 0)
-                return r;
-        if (c->format == OUTPUT_TEXT)
-                show_trial(c, a.data);
-        else
-                r = cli_show(c, a.data);
-        return r == CLI_OK && !json_get_bool(a.data, "ok", false) ? CLI_FOUND : r;
+        return r != 0 ? r : run_show_trial(c, a.data);
 }
 
 int run_take_secrets(Cli *c)

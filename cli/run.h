@@ -29,5 +29,7 @@ int run_upload(Cli *c);
 int run_warned(Cli *c); /* makes the API call, prints warnings in its answer to stderr */
 /* Prints the member `warnings` of an answer to stderr. */
 void run_print_warnings(json_object *data);
+/* Prints the answer of a dry run. Returns CLI_FOUND unless it has passed. */
+int run_show_trial(Cli *c, json_object *verdict);
 /* Sets --node, unless it was given, to that of the guest. */
 int run_find_guest(Cli *c);

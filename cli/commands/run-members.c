@@ -5,53 +5,24 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <spawn.h>
 #include <sys/random.h>
-#include <sys/wait.h>
 
 #include "base/alloc.h"
 #include "base/fs.h"
 #include "base/shell.h"
+#include "cli/commands/run-setup.h"
 #include "cli/output-file.h"
 #include "cli/run.h"
 #include "cli/secret.h"
+#include "cli/ssh.h"
 #include "wire/config/coroconf.h"
 
-#define SSH_OUTPUT_MAX (1u << 20)
 #define KEY_SIZE 256
 #define KEY_MODE 0400 /* as corosync-keygen sets it */
 
 static int set(Cli *c, const char *name, const char *value)
 {
         return args_set(&c->args, name, value, NULL) < 0 ? cli_oom() : 0;
-}
-
-/*
- * Runs a script on `host` as root, and returns its output lines. Only the last `n_lines` are the result, because a
- * login script may print others. proc_run() is not used, because ssh may need the terminal.
- */
-static int ssh(const char *host, const char *script, size_t n_lines, StrList *ret)
-{
-        const char *argv[] = { "ssh", "-n", "-l", "root", "--", host, script, NULL };
-        AUTO(closep) int out = fs_open_memory("", 0);
-        AUTO(freep) char *text = calloc(SSH_OUTPUT_MAX + 1, 1);
-        posix_spawn_file_actions_t actions;
-        int status = 0, r;
-        bool has_output;
-        pid_t pid;
-
-        if (out < 0 || !text || posix_spawn_file_actions_init(&actions) != 0)
-                return cli_oom();
-        r = posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
-        if (r == 0)
-                r = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *) argv, environ);
-        (void) posix_spawn_file_actions_destroy(&actions);
-        if (r != 0)
-                return cli_error("can't run ssh: %s", strerror(r));
-        has_output = waitpid(pid, &status, 0) >= 0 && status == 0 && pread(out, text, SSH_OUTPUT_MAX, 0) >= 0;
-        if (!has_output || strlist_split(ret, text, "\n") < 0 || ret->n < n_lines)
-                return cli_error("ssh root@%s failed; the cluster is unchanged", host);
-        return 0;
 }
 
 static void pass_on(Cli *c, StrBuf *params, const char *name)
@@ -101,7 +72,7 @@ static int get_credentials(Cli *c)
         if (!host || !coroconf_is_address(host))
                 return cli_param_error(c, "hostname", "give the name or address of a member, or --token");
         if (args_get_bool(&c->args, "use_ssh")) {
-                r = ssh(host, "storagectl cluster token", 1, &lines);
+                r = ssh_run(&(SshCall) { host, "storagectl cluster token" }, 1, &lines);
                 return r != 0 ? r : set(c, "token", lines.items[lines.n - 1]);
         }
         r = ask_secret(c, "password", "Please enter superuser (root) password of the member: ");
@@ -117,7 +88,11 @@ int run_join(Cli *c)
         if (below && (!*below || *below == '/'))
                 return cli_error("leave %s first: the join replaces it", c->paths.cluster);
         r = get_credentials(c);
-        return r != 0 ? r : run_task(c);
+        if (r == CLI_OK)
+                r = run_task(c);
+        if (r == CLI_OK && output_is_for_people())
+                setup_report(c, NULL);
+        return r;
 }
 
 int run_removal(Cli *c)
@@ -160,7 +135,7 @@ int run_qdevice_setup(Cli *c)
         shell_add_word(&script, "request=", json_get_string(a.data, "request") ?: "");
         shell_add_word(&script, " cluster=", json_get_string(a.data, "cluster") ?: "");
         strbuf_addf(&script, "\n%s", sign_script);
-        r = strbuf_error(&script) < 0 ? cli_oom() : ssh(address, script.data, 2, &lines);
+        r = strbuf_error(&script) < 0 ? cli_oom() : ssh_run(&(SshCall) { address, script.data }, 2, &lines);
         if (r != 0)
                 return r;
         r = set(c, "ca", lines.items[lines.n - 2]);

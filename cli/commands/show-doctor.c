@@ -175,9 +175,9 @@ static void show_cause(json_object *rows, json_object *cause)
         output_text(stdout, b.data ?: "");
 }
 
-static void show_briefly(json_object *rows)
+size_t show_causes(json_object *rows)
 {
-        size_t n = json_count_rows(rows), n_causes = 0;
+        size_t n_causes = 0;
 
         JSON_EACH (row, rows)
                 if (!finding_is_problem(row) && !str_eq(json_get_string(row, "severity"), "ok") &&
@@ -188,6 +188,13 @@ static void show_briefly(json_object *rows)
                         show_cause(rows, row);
                         n_causes++;
                 }
+        return n_causes;
+}
+
+static void show_briefly(json_object *rows)
+{
+        const size_t n = json_count_rows(rows), n_causes = show_causes(rows);
+
         if (n_causes > 0)
                 (void) printf("%zu problem%s\n", n_causes, n_causes == 1 ? "" : "s");
         else

@@ -2,6 +2,7 @@
 /* The commands for fencing nodes, and for fence devices. */
 #include <unistd.h>
 
+#include "cli/commands/run-setup.h"
 #include "cli/output.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
@@ -53,6 +54,8 @@ static void show_fencing(Cli *c, json_object *data)
 
         (void) c;
         (void) printf("Fencing: %s\n", str_eq(json_get_string(data, "mode"), "auto") ? "auto" : "manual");
+        if (output_is_for_people())
+                (void) output_object(stdout, json_get(data, "options"));
         if (error) {
                 output_text(stdout, error);
                 (void) putchar('\n');
@@ -168,6 +171,12 @@ static const Param device_params[] = {
         P_END,
 };
 
+static const Param setup_params[] = {
+        { .name = "host", .flags = PARAM_LOCAL, .text = "The server's address for SSH. Default: that of the storage." },
+        { .name = "port", .type = PARAM_INTEGER, .flags = PARAM_LOCAL, .text = "Its port for SSH. Default: 22." },
+        P_END,
+};
+
 static const Param unfence_params[] = { { .name = "dead-node", .type = PARAM_LIST }, P_END };
 
 static const Verb fence_verbs[] = {
@@ -234,10 +243,20 @@ static const Verb fence_verbs[] = {
           .show = show_fencing,
           .subject = SUBJECT_NODES },
         { .name = "fencing set",
-          .text = "Turn automatic fencing on or off.",
+          .text = "Turn automatic fencing on or off, and set its options.",
           .flags = VERB_EXACT,
           .method = "PUT",
           .path = "/cluster/fence" },
+        { .name = "fencing prepare",
+          .text = "Set up fencing on an NFS server. It logs in there as root with ssh, installs the fence script, and "
+                  "adds a key that can only run that script. It exits with 1 unless all nodes can fence then.",
+          .arguments = "storage",
+          .params = setup_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = "/cluster/fence-logins/{storage}",
+          .show = show_readiness,
+          .run = run_fencing_prepare },
         { .name = "unfence",
           .text = "Let a fenced node use the shared storages again. Reboot it first.",
           .arguments = "member",

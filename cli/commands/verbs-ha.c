@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* High availability: the commands of Proxmox VE's ha-manager, which are also below `pvesm ha`. */
 #include "base/alloc.h"
+#include "cli/commands/run-setup.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
 #include "wire/json-rows.h"
@@ -146,6 +147,12 @@ static void show_plan(Cli *c, json_object *data)
                 }
 }
 
+static void show_enabled(Cli *c, json_object *data)
+{
+        show_readiness(c, data);
+        show_plan(c, json_get(data, "plan"));
+}
+
 /* Sends a change, and prints a warning for each failover that it ends. `maintenance` may be NULL. */
 static int send_change(Cli *c, const char *maintenance, Answer *ret)
 {
@@ -190,6 +197,8 @@ static const Param ha_config_params[] = { { .name = "type", .text = "Only this t
 #define COMMANDS(ROW)                                                                                                  \
         ROW("status", "Show the manager, the nodes and the resources.", "GET", "/status/current",                      \
             .params = ha_status_params, .show = show_ha_status, .run = run_status, .subject = SUBJECT_GUESTS)          \
+        ROW("enable", "Set up the watchdogs and fencing. It says what is weak, and ends with the plan.", "POST",       \
+            "/enable", .show = show_enabled, .run = run_task)                                                          \
         ROW("plan", "Show what would happen if a node failed now.", "GET", "/plan", .show = show_plan)                 \
         ROW("config", "List the resources.", "GET", "/resources", .params = ha_config_params, .show = show_sections)   \
         ROW("add", "Put a guest under HA.", "POST", "/resources", .arguments = "sid", .omits = "auto-rebalance, warn", \

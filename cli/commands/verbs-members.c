@@ -2,6 +2,7 @@
 /* The cluster's members. Each command has two names: one in pvecm, and one below `pvesm cluster`. */
 #include "base/alloc.h"
 #include "cli/commands/run-members.h"
+#include "cli/commands/run-setup.h"
 #include "cli/run.h"
 #include "cli/verbs.h"
 #include "wire/json.h"
@@ -64,6 +65,7 @@ static const Param cluster_join_params[] = {
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
           .text = "Fetch a token from the member with ssh." },
+        P_REPORT,
         P_END,
 };
 

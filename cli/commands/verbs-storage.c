@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of Proxmox VE, with its names and order of arguments. */
+#include "cli/commands/run-setup.h"
 #include "cli/run.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
@@ -37,6 +38,14 @@
 
 static const Param add_params[] = {
         { .name = "dry-run", .text = "Only try it on each node; exit with 1 if it does not work." },
+        { .name = "lun",
+          .hint = "wwid",
+          .text = "For lvm: scan for this empty LUN, test its array, and create the volume group on it. Repeat the "
+                  "command after a failure. The options of `vg add` apply, too." },
+        { .name = "test-array",
+          .type = PARAM_BOOLEAN,
+          .text = "With --lun: test the array, unless it has passed a test. Default: 1." },
+        P_REPORT,
         P_PROPERTIES,
         P_END,
 };
@@ -185,7 +194,7 @@ static const Verb pve_verbs[] = {
           .flags = VERB_PVE | VERB_OPEN,
           .method = "POST",
           .path = "/storage",
-          .run = run_add,
+          .run = run_add_storage,
           .subject = SUBJECT_STORAGES },
         { .name = "remove",
           .text = "Remove the definition of a storage. Its data is kept.",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Fences nodes from an NFS export. NFS has no request to exclude a client, so we run the "export hook", a script that
- * the administrator provides for the server (docs/howto/fence.md).
+ * changes the export on the server (docs/howto/fence.md).
  */
 #include "nfs/nfs-fencing.h"
 
@@ -14,8 +14,10 @@
 
 #include "base/alloc.h"
 #include "base/message.h"
+#include "base/shell.h"
 #include "base/try.h"
 #include "common-file/layout.h"
+#include "nfs/nfs-login.h"
 #include "nfs/nfs-mount.h"
 
 #define HOOKS "/etc/storaged/export-hooks"
@@ -28,33 +30,79 @@
 
 const struct storaged_action nfs_fencing_actions[] = {
         FENCING_ACTIONS,
+        { "fence-installer", "Return the program that sets up fencing on the server.", STORAGED_ACTION_STORAGE,
+          nfs_installer_params },
         FENCING_ACTION("fence-probe", "Check that the export hook could fence a node."),
         FENCING_ACTION("fence-unlock", "Release the file locks of a fenced node."),
         { 0 },
 };
 
-static int find_hook(const FencingCall *f, const char *storage, char **ret, STORAGED_ERR)
+/* How this node runs the export hook: as a program of its own, or on the server through the storage's login. */
+typedef struct HookProgram {
+        char *path; /* NULL: through the login */
+        NfsLogin login;
+} HookProgram;
+
+static void hook_program_deinit(HookProgram *program)
 {
-        const char *const names[] = { storage, "default" };
+        free(program->path);
+        nfs_login_deinit(&program->login);
+}
 
-        for (size_t i = 0; i < 2; i++) {
-                AUTO(freep) char *path = NULL;
-                struct stat st;
+static const char *get_name(const HookProgram *program)
+{
+        return program->path ?: program->login.name;
+}
 
-                path = xasprintf("%s" HOOKS "/%s", f->host->root, names[i]);
-                if (stat(path, &st) < 0)
-                        continue;
-                if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) || !(st.st_mode & S_IXUSR))
-                        return error_set(err, -EPERM,
-                                         MSG(EXPORT_HOOK_MUST_EXECUTABLE,
-                                             "the export hook %s must be executable, and writable only by root"),
-                                         path);
-                *ret = TAKE(path);
+/* Returns 1 if this node has a hook with that name, or 0. */
+static int find_file(const FencingCall *f, const char *name, HookProgram *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *path = xasprintf("%s" HOOKS "/%s", f->host->root, name);
+        struct stat st;
+
+        if (stat(path, &st) < 0)
                 return 0;
-        }
+        if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) || !(st.st_mode & S_IXUSR))
+                return error_set(err, -EPERM,
+                                 MSG(EXPORT_HOOK_MUST_EXECUTABLE,
+                                     "the export hook %s must be executable, and writable only by root"),
+                                 path);
+        ret->path = TAKE(path);
+        return 1;
+}
+
+/* What is meant for this storage comes before the default. */
+static int find_hook(const FencingCall *f, const char *storage, HookProgram *ret, STORAGED_ERR)
+{
+        if (TRY(find_file(f, storage, ret, err)) > 0)
+                return 0;
+        if (TRY(nfs_login_open(f->host, storage, &ret->login, err)) > 0)
+                return 0;
+        if (TRY(find_file(f, "default", ret, err)) > 0)
+                return 0;
         return error_set(err, -EOPNOTSUPP,
-                         MSG(NODE_NO_EXPORT_HOOK, "node '%s' has no export hook: install one as " HOOKS) "/%s",
+                         MSG(NODE_HAS_NO_EXPORT_HOOK,
+                             "node '%s' has no export hook: run `pvesm fencing prepare %s`, or install one in " HOOKS),
                          f->host->node, storage);
+}
+
+/* `arguments` ends with NULL. ssh passes one line to the server, which splits it again. */
+static void build_command(const HookProgram *program, const char *const *arguments, StrList *ret)
+{
+        AUTO(strbuf_deinit) StrBuf line = STRBUF_INIT;
+
+        if (program->path) {
+                strlist_append(ret, program->path);
+                for (const char *const *word = arguments; *word; word++)
+                        strlist_append(ret, *word);
+                return;
+        }
+        VEC_EACH (word, &program->login.argv)
+                strlist_append(ret, *word);
+        for (const char *const *word = arguments; *word; word++)
+                shell_add_word(&line, word == arguments ? "" : " ", *word);
+        alloc_check(strbuf_error(&line) == 0);
+        strlist_append(ret, line.data);
 }
 
 enum {
@@ -62,7 +110,7 @@ enum {
 };
 
 typedef struct Hook {
-        const char *path;
+        const HookProgram *program;
         const char *node, *addresses; /* of the node in question */
 } Hook;
 
@@ -73,30 +121,34 @@ typedef struct Hook {
 static int run_hook(const Link *l, const FencingCall *f, const Hook *hook, const char *verb, char *const *dirs,
                     char ret_line[static 256], STORAGED_ERR)
 {
-        const char *argv[] = { hook->path,
-                               verb,
-                               hook->node,
-                               hook->addresses,
-                               l->export_path,
-                               l->server->remote.name,
-                               dirs ? dirs[0] : NULL,
-                               dirs ? dirs[1] : NULL,
-                               NULL };
-        struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = HOOK_MS };
+        const char *arguments[] = { verb,
+                                    hook->node,
+                                    hook->addresses,
+                                    l->export_path,
+                                    l->server->remote.name,
+                                    dirs ? dirs[0] : NULL,
+                                    dirs ? dirs[1] : NULL,
+                                    NULL };
+        AUTO(strlist_deinit) StrList argv = STRLIST_INIT;
+
+        build_command(hook->program, arguments, &argv);
+
+        struct storaged_proc proc = { sizeof(proc), (const char *const *) argv.items, .stdin_fd = -1, .stdout_fd = -1,
+                                      .deadline_ms = HOOK_MS };
         struct storaged_proc_result result = { .size = sizeof(result) };
         TRY(f->host->proc_run(f->host->handle, &proc, &result, err));
         AUTO(freep) char *out = result.out;
 
         if (result.timed_out)
-                return error_set(err, -EIO, MSG(NOT_FINISH, "%s %s did not finish within %d s"), hook->path, verb,
-                                 HOOK_MS / 1000);
+                return error_set(err, -EIO, MSG(NOT_FINISH, "%s %s did not finish within %d s"),
+                                 get_name(hook->program), verb, HOOK_MS / 1000);
         if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
                 return error_set(err, -EAGAIN, "%s", result.last_error);
         if ((dirs || str_eq(verb, "list-verbs")) && result.status == HOOK_USAGE)
                 return HOOK_E_USAGE;
         if (result.status != 0)
-                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook->path, verb, result.status,
-                                 result.last_error);
+                return error_set(err, -EIO, "%s %s failed with status %d: %s", get_name(hook->program), verb,
+                                 result.status, result.last_error);
         (void) str_show(out ? out : "", out ? strcspn(out, "\n") : 0, ret_line, 256);
         return 0;
 }
@@ -275,9 +327,11 @@ int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall 
  * Has the hook check that it could fence this node. A hook that was written before "probe-export" existed might take
  * that verb for a fence. So the hook is first asked for its verbs, with an address that no node has.
  */
-static int probe_export(const Link *l, const FileStore *fs, const FencingCall *f, const char *path, STORAGED_ERR)
+static int probe_export(const Link *l, const FileStore *fs, const FencingCall *f, const HookProgram *program,
+                        STORAGED_ERR)
 {
-        const Hook nobody = { path, NO_NODE, NO_ADDRESS }, self = { path, f->host->node, fencing_get(f, "addresses") };
+        const Hook nobody = { program, NO_NODE, NO_ADDRESS },
+                   self = { program, f->host->node, fencing_get(f, "addresses") };
         AUTO(strlist_deinit) StrList verbs = STRLIST_INIT;
         char line[256] = "";
 
@@ -289,26 +343,27 @@ static int probe_export(const Link *l, const FileStore *fs, const FencingCall *f
                                  MSG(EXPORT_HOOK_NO_DRY_RUN,
                                      "the export hook %s has no dry run: copy this release's hook to the server, or "
                                      "add the verbs list-verbs and probe-export to your own"),
-                                 path);
+                                 get_name(program));
         return check_export(l, fs, f, &self, "probe-export", line, err);
 }
 
 int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
-        Hook hook = { .node = fencing_get(f, "member"), .addresses = fencing_get(f, "addresses") };
-        AUTO(freep) char *path = NULL;
+        AUTO(hook_program_deinit) HookProgram program = { 0 };
+        const Hook hook = { &program, fencing_get(f, "member"), fencing_get(f, "addresses") };
         char line[256] = "";
 
-        TRY(find_hook(f, fs->storage, &path, err));
+        if (str_eq(f->action, "fence-installer"))
+                return nfs_login_answer_installer(l, fs->storage, f);
+        TRY(find_hook(f, fs->storage, &program, err));
         TRY(fencing_get_addresses(f, "addresses", &addresses, err));
-        hook.path = path;
         /*
          * The hook's dry run must not hold up a fence that is due. A hook may lack it, and of two exports of one
          * directory, neither passes before the other is fenced.
          */
         if (str_eq(f->action, "fence-probe"))
-                return *hook.node ? 0 : probe_export(l, fs, f, path, err);
+                return *hook.node ? 0 : probe_export(l, fs, f, &program, err);
         if (str_eq(f->action, "unfence"))
                 return run_hook(l, f, &hook, "unfence-export", NULL, line, err);
         if (str_eq(f->action, "fence-unlock"))
@@ -318,6 +373,6 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
         TRY(check_export(l, fs, f, &hook, "check-export", line, err));
         if (!line[0])
                 return error_set(err, -EIO, MSG(CHECK_EXPORT_PRINTED_NO_PROOF, "%s check-export printed no proof"),
-                                 path);
+                                 get_name(&program));
         return fencing_answer(f, true, MSG(EXPORT_HOOK, "export hook"), "%s", line);
 }

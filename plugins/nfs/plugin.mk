@@ -1,5 +1,7 @@
 nfs_LIBS = -lnfs -lmount -lpthread
 
+$(B)/obj/plugins/nfs/nfs-login.o: $(wildcard dist/storaged-export-*)
+
 install: install-nfs
 .PHONY: install-nfs
 install-nfs:

@@ -22,7 +22,9 @@ WITHOUT_A_PAGE = {
         f"POST {STORAGE}/upload", "DELETE /cluster/multipath/{}"],
     "it takes a socket or a file on the node, or SSH to another machine": [
         f"POST {STORAGE}/export", f"POST {STORAGE}/import", "POST /cluster/config/qdevice", "POST /cluster/config/qdevice/request",
-        "POST /nodes/{}/qemu/{}/export"],
+        "POST /nodes/{}/qemu/{}/export", "POST /cluster/fence-logins/{}", "PUT /cluster/fence-logins/{}"],
+    "it belongs to the commands of the setup pages": ["POST /cluster/readiness", "POST /cluster/ha/enable"],
+    "it takes effect only when root restarts the daemon": ["PUT /nodes/{}/daemon-options"],
     "it follows the editing of a file by hand": [
         "POST /cluster/config/reload", "POST /nodes/{}/config/check", "POST /nodes/{}/monitor/check"],
     "it overrides a safeguard or repairs a disaster, with docs/howto/operate.md at hand": [

@@ -102,10 +102,16 @@ static void doctor_deinit(Doctor *d)
 
 int job_doctor(Job *j, void (*run)(Doctor *d), json_object **ret, struct storaged_error *err)
 {
+        return job_doctor_about(j, NULL, run, ret, err);
+}
+
+int job_doctor_about(Job *j, const char *storage, void (*run)(Doctor *d), json_object **ret, struct storaged_error *err)
+{
         Core *c = job_get_core(j);
         AUTO(doctor_deinit) Doctor d = { .core = c, .job = j, .node = c->node, .err = STORAGED_ERROR_INIT };
 
         d.problems = (Problems) { c, j, PROBLEMS_EXAMINED, .on_add = add_row, .userdata = &d };
+        d.storage = storage;
         d.rows = json_array();
         run(&d);
         doctor_take_answers(&d);

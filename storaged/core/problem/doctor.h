@@ -22,6 +22,7 @@ struct Doctor {
         Job *job;
         const char *node, *check; /* of the next row */
         const char *report;       /* the name under which its problems are remembered; or NULL */
+        const char *storage;      /* the only storage that job_doctor_about() is to examine; or NULL */
         bool skips_shared;        /* another node examines the records that all nodes share */
         Problems problems;        /* checks report here, with problem_add() */
         json_object *rows;        /* these problems and those of other nodes, as JSON */
@@ -66,3 +67,6 @@ void doctor_annotate(Doctor *d);
 
 /* Calls `run`, waits for the answers to its questions, and returns the rows. */
 int job_doctor(Job *j, void (*run)(Doctor *d), json_object **ret, struct storaged_error *err);
+/* Like job_doctor(), but passes `storage` to `run`, as Doctor.storage. */
+int job_doctor_about(Job *j, const char *storage, void (*run)(Doctor *d), json_object **ret,
+                     struct storaged_error *err);

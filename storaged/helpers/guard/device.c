@@ -20,11 +20,11 @@ int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, stru
         if (*fd < 0) {
                 *fd = *passed >= 0 ? TAKE_FD(*passed) : open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
                 if (*fd < 0)
-                        return error_set(
-                                err, -errno,
-                                MSG(CANNOT_OPEN_WATCHDOG_NAME_ANOTHER, "can't open the watchdog %s: %m; name an unused "
-                                                                       "one with `pvesm fencing set --watchdog`"),
-                                path);
+                        return error_set(err, -errno,
+                                         MSG(CANNOT_OPEN_WATCHDOG_NAME_ANOTHER,
+                                             "can't open the watchdog %s: %m; name an unused "
+                                             "one with `pvesm fencing set --watchdog`"),
+                                         path);
                 (void) sd_pid_notify_with_fds(0, false, "FDSTORE=1\nFDNAME=watchdog\nFDPOLL=0", fd, 1);
         }
         return watchdog_timeout_set(*fd, path, timeout_s, err);

@@ -10,6 +10,7 @@
 #include "core/storage/storage.h"
 #include "modules/fencing/ability.h"
 #include "modules/fencing/keys.h"
+#include "modules/fencing/login.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 #include "modules/ha-state/store.h"
@@ -35,7 +36,15 @@ static bool needs_dry_run(const Core *c, const StorageConfig *s)
                s->nodes.n != 1 && membership_is_cluster(c->members);
 }
 
-static void check_fence(Job *j, Examination *e, const char *storage)
+static const char *advise(Doctor *d, const char *storage, bool is_by_choice)
+{
+        if (is_by_choice && fence_login_is_offered(config_find(d->core->config, storage)))
+                return problem_text(&d->problems, MSG(RUN_FENCING_PREPARE, "run `pvesm fencing prepare %s`"), storage);
+        return MSG(UNTIL_CHANGES_ONLY_WATCHDOG_POWER,
+                   "until that changes, only a watchdog or a power-off stops a lost node's writes there");
+}
+
+static bool check_fence(Job *j, Examination *e, const char *storage)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const int r = job_fencing_probe(j, &e->fencing_state, NULL, storage, &why);
@@ -49,11 +58,9 @@ static void check_fence(Job *j, Examination *e, const char *storage)
         if (reason)
                 problem_add(&e->doctor->problems,
                             &(Problem) { "STORAGE_CANNOT_FENCE", is_by_choice ? SEVERITY_INFO : SEVERITY_WARNING,
-                                         .storage = storage,
-                                         .remedy = MSG(UNTIL_CHANGES_ONLY_WATCHDOG_POWER,
-                                                       "until that changes, only a watchdog or a power-off stops a "
-                                                       "lost node's writes there") },
+                                         .storage = storage, .remedy = advise(e->doctor, storage, is_by_choice) },
                             MSG(STORAGE_CANNOT_FENCE_NODE, "storage '%s' can't fence a node: %s"), storage, reason);
+        return !reason;
 }
 
 static void check_undo(Job *j, Examination *e, const char *storage)
@@ -77,10 +84,36 @@ static int check_storage(Job *j, size_t i, void *data, struct storaged_error *er
         const char *id = e->storages.items[i];
 
         if (strlist_has(&e->consenting, id) && needs_dry_run(c, config_find(c->config, id)))
-                check_fence(j, e, id);
+                (void) check_fence(j, e, id);
         if (ability_can_probe_undo(config_find(c->config, id)))
                 check_undo(j, e, id);
         return job_check_stop(j, err);
+}
+
+bool check_fencing_of(Doctor *d, Job *j, const char *storage)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(examination_deinit) Examination e = { d };
+        const StorageConfig *s = config_find(d->core->config, storage);
+
+        if (s && !fencing_step_is_offered(s, "fence")) {
+                (void) error_set(&why, -EOPNOTSUPP,
+                                 MSG(STORAGES_TYPE_CANNOT_FENCE_NODE, "storages of type %s can't fence a node"),
+                                 s->type_name);
+                problem_add(&d->problems,
+                            &(Problem) { "STORAGE_CANNOT_FENCE", SEVERITY_INFO, .storage = storage,
+                                         .remedy = advise(d, storage, false) },
+                            "%s", why.text);
+                return false;
+        }
+        if (job_fencing_state_load(j, &e.fencing_state, &why) < 0) {
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING, .storage = storage }, "%s",
+                            why.text);
+                return false;
+        }
+        if (ability_can_probe_undo(config_find(d->core->config, storage)))
+                check_undo(j, &e, storage);
+        return check_fence(j, &e, storage);
 }
 
 /* Other checks report a storage that does not work. With HA, an inactive one still takes part in fences. */

@@ -4,3 +4,8 @@
 #include "core/problem/doctor.h"
 
 void check_fencing(Doctor *d);
+/*
+ * Checks one shared storage for a command, whether or not HA is used. Returns whether the storage can fence.
+ * `j` is the doctor's job, or a part of it.
+ */
+bool check_fencing_of(Doctor *d, Job *j, const char *storage);

@@ -7,6 +7,7 @@
 #include "modules/fencing/auto-fence.h"
 #include "modules/fencing/doctor-fencing.h"
 #include "modules/fencing/fence-status.h"
+#include "modules/fencing/login.h"
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/power.h"
 #include "modules/fencing/record-kinds.h"
@@ -58,6 +59,7 @@ const Module fencing_module = {
         .hooks = {
                 .add_evidence = watchdog_add_evidence,
                 .load_fenced_nodes = load_fenced_nodes,
+                .remove_storage_records = fence_login_remove,
                 .fence_for_recovery = job_fence_for_recovery,
                 .fence_before_takeover = job_fence_before_takeover,
         },

@@ -110,7 +110,22 @@ const RecordKind device_failures_record_kind = {
         .flags = RECORD_DISPOSABLE,
 };
 
+const RecordKind fence_login_record_kind = {
+        .path = OURS "fence-logins/*.json",
+        ABOUT("0.7.0",
+              "The SSH login with which the nodes run the fence script on the storage's NFS server. Written by "
+              "`pvesm fencing prepare`, and read by the plugin."),
+        .decision = "0260",
+        .writer = WRITER_ANY_NODE,
+        /* A separated node must not keep the key with which it could lift its own fence. */
+        FATE(DROPPED, REPLACED),
+        .restore = RESTORE_WITH_STORAGE,
+        .required = KEYS("host", "key", "host-keys"),
+        .remedy = "run `pvesm fencing prepare {name}` again",
+};
+
 const RecordKind *const fencing_record_kinds[] = {
-        &fenced_record_kind,        &host_ids_record_kind,      &reservation_key_record_kind, &keyed_groups_record_kind,
-        &idle_watchdog_record_kind, &fence_devices_record_kind, &device_failures_record_kind, NULL,
+        &fenced_record_kind,          &host_ids_record_kind,      &reservation_key_record_kind,
+        &keyed_groups_record_kind,    &idle_watchdog_record_kind, &fence_devices_record_kind,
+        &device_failures_record_kind, &fence_login_record_kind,   NULL,
 };

@@ -10,6 +10,7 @@ extern const RecordKind keyed_groups_record_kind;
 extern const RecordKind idle_watchdog_record_kind;
 extern const RecordKind fence_devices_record_kind;
 extern const RecordKind device_failures_record_kind;
+extern const RecordKind fence_login_record_kind;
 
 /* Lists all of these kinds, and ends with NULL. */
 extern const RecordKind *const fencing_record_kinds[];

@@ -75,14 +75,16 @@ static int report_failure_plan(Doctor *d, struct storaged_error *err)
         return r;
 }
 
-static int report_softdog(Doctor *d, struct storaged_error *err)
+void check_softdog(Doctor *d)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList switched = STRLIST_INIT;
 
-        if (!ha_depends_on_reset(d->core) || !inventory_has_file(d->core, "/sys/module/softdog"))
-                return 0;
-        TRY(job_power_list_nodes(d->job, &switched, err));
-        if (!strlist_has(&switched, d->core->node))
+        if (!inventory_has_file(d->core, "/sys/module/softdog"))
+                return;
+        if (job_power_list_nodes(d->job, &switched, &why) < 0)
+                problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", why.text);
+        else if (!strlist_has(&switched, d->core->node))
                 problem_add(
                         &d->problems,
                         &(Problem) {
@@ -92,13 +94,16 @@ static int report_softdog(Doctor *d, struct storaged_error *err)
                                         "replace softdog with a hardware watchdog, or run pvesm fence-device add") },
                         MSG(SOFTDOG_CAN_HANG_KERNEL, "softdog can hang with the kernel, and a storage can't fence "
                                                      "this node: a disk could get two writers"));
-        return 0;
 }
 
 void check_ha(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (ha_is_used(d->core) && (report_failure_plan(d, &err) < 0 || report_softdog(d, &err) < 0))
+        if (!ha_is_used(d->core))
+                return;
+        if (report_failure_plan(d, &err) < 0)
                 problem_add(&d->problems, &(Problem) { "CHECK_FAILED", SEVERITY_WARNING }, "%s", err.text);
+        else if (ha_depends_on_reset(d->core))
+                check_softdog(d);
 }

@@ -4,3 +4,5 @@
 #include "core/problem/doctor.h"
 
 void check_ha(Doctor *d);
+/* Warns if only softdog would stop this node. Call it if a storage can't fence the node. */
+void check_softdog(Doctor *d);

@@ -21,7 +21,7 @@
 static const char *advise_on_fencing(const Core *c, const FencingState *fencing_state)
 {
         if (pve_is_host(c))
-                return "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg";
+                return "run `pvesm ha enable`";
         if (fencing_state->nodes.n + membership_get_device_votes(c->members) < 3)
                 return "first add a third node or a quorum device, watchdogs and a second cluster link; only then run "
                        "`pvesm fencing set --mode auto`";

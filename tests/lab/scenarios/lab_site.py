@@ -84,13 +84,12 @@ class Steps(SiteCase):
         self.domain_writes(2)
 
     def prepare_watchdogs(self):
-        self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
-        self.everywhere(self.manual.block("start/libvirt.md", "modprobe softdog") + "sync")
-        self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
+        self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf; sync")  # User-Mode Linux has another default
+        self.sh(1, "storagectl fencing set --watchdog /dev/watchdog1")  # User-Mode Linux has a /dev/watchdog that does not work
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
-        self.follow(1, "howto/ha.md", "fencing set")
+        self.follow(1, "howto/ha.md", "ha-manager enable")
         self.follow(1, "howto/ha.md", "ha-manager add vm:web")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
 
@@ -217,6 +216,7 @@ class Tutorial(Steps):
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
+        self.everywhere(self.manual.block("start/libvirt.md", "modprobe softdog"))
         self.paste("start/libvirt.md", "ha-manager add")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
         self.eventually(1, "ha-manager plan | grep 'Any one node may fail'", 60)

@@ -47,7 +47,7 @@ class ThreeNodes(SetupCase):
         _, n2, n3 = self.start_all()
         self.wait_reachable(*self.nodes)
         watchdogs = [touch(n, "dev/watchdog") for n in self.nodes]
-        self.assert_refused("fencing set --mode auto", ("HA_FENCING_MANUAL", "cluster.cfg"))
+        self.assert_refused("ha-manager enable", ("HA_FENCING_MANUAL", "cluster.cfg"))
         self.write("cluster.cfg", "fencing: auto\nwatchdog-timeout: 6\n")  # enough without HA
         self.assert_refused("use at least 7 seconds", ("HA_FENCING_MANUAL", "cluster.cfg"))
         watchdogs[1].unlink()

@@ -104,11 +104,14 @@ class Growing(MachinesTest):
         self.pvecm_refused(n2, f"add --token {token} --fingerprint 00", "nothing was sent")
         n1.set_password("right")
         with writing(n1):
-            n2.d.pvesm("cluster", "join", "--token", token, timeout=400)
+            report = n2.d.pvesm("cluster", "join", "--token", token, "--human", timeout=400).out
+            self.assertRegex(report, r"(?s)\nn1 +online -\nn2 +online -\n.*info HA_TOO_FEW_VOTES: ")
             self.assertFalse(former_key.exists())
             self.assertNotEqual(n1.path(n1.authkey).read_bytes(), b"a" * 256)
             self.pvecm_refused(n3, f"add --token {token}", "unknown, used or expired")
-            self.assertIn(fingerprint, n3.pvecm("add", "n1", stdin=b"right\nyes\n").err)
+            piped = n3.pvecm("add", "n1", stdin=b"right\nyes\n")
+            self.assertIn(fingerprint, piped.err)
+            self.assertNotIn("Storages", piped.out)
         for n in self.nodes:
             wait_until(lambda n=n: n.storages() == ["local", "of-n1"], f"{n.name} has the cluster's storages")
             self.assertEqual(n.enabled, {"corosync", "clusterfs"})

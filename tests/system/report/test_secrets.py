@@ -30,7 +30,7 @@ SUFFIXES = {"password": "pw", "encryption-key": "enc", "master-pubkey": "master.
 SUSPICIOUS = "pass|secret|token|key|auth|communit|credential|url|otp"
 PLANTED_PARAMETERS = {"authorization", "community", "encryption-key", "key", "keyring", "keys", "master-pubkey", "password",
                       "confirmation-password", "secret", "secrets", "token", "totp", "url"}
-HARMLESS_PARAMETERS = {"auth", "certkey", "otp", "token-coefficient", "tokenid", "tokens"}
+HARMLESS_PARAMETERS = {"auth", "certkey", "host-keys", "otp", "token-coefficient", "tokenid", "tokens"}
 
 # The records that a report contains. Every other kind gets a planted value, and so does a new one.
 PUBLIC_RECORDS = {
@@ -54,7 +54,8 @@ def paths(cluster="", node="", run=""):
 OMITTED_RECORDS = {
     "it has secrets, or belongs to the keys and logins": paths(
         "storaged/ca.* storaged/nodes/* storaged/https-*.sha256 storaged/ticket.keys storaged/sessions storaged/join-tokens/* "
-        "storaged/logouts.json storaged/fence-devices.cfg storaged/notifications.cfg", "node.key https/* corosync-key.new backup/*.tar.gz"),
+        "storaged/logouts.json storaged/fence-devices.cfg storaged/fence-logins/*.json storaged/notifications.cfg",
+        "node.key https/* corosync-key.new backup/*.tar.gz"),
     "it may have copies of configuration files or keys": paths(
         "storaged/settings/* storaged/isolate/* storaged/separate/*.json", "isolate/* separate.json join.json multipath-applied"),
     "it has a guest's definition, or parts of it": paths(

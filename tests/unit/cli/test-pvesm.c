@@ -4,6 +4,7 @@
  * requests, the exact output and the exit code.
  */
 #include "cli/cli.h"
+#include "cli/overview.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -495,7 +496,8 @@ static void help_fits_a_screen(void **state)
         (void) state;
         PVESM("help");
         assert_in_range(count_lines(), 10, 23); /* and a line for the prompt */
-        overview = strdup(result.out);
+        PVESM("help", "--verbose");
+        overview = strndup(result.out, (size_t) (strstr(result.out, "\nNouns take") - result.out));
         VERB_EACH (v) {
                 AUTO(freep) char *first = strndup(v->name, strcspn(v->name, " "));
 
@@ -508,6 +510,26 @@ static void help_fits_a_screen(void **state)
                 if (strstr(result.out, " <COMMAND> "))
                         assert_in_range(count_lines(), 3, 23);
         }
+}
+
+static void the_short_help_names_only_real_commands(void **state)
+{
+        size_t n = 0;
+
+        (void) state;
+        PVESM("help");
+        for (const EverydayTask *task = everyday_tasks; task->title; task++) {
+                AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+                assert_non_null(strstr(result.out, task->title));
+                assert_int_equal(strlist_split(&names, task->commands ?: "", ","), 0);
+                VEC_EACH (name, &names)
+                        if (!verb_get(*name + strspn(*name, " ")))
+                                fail_msg("no such command: %s", *name);
+                n += names.n;
+        }
+        assert_in_range(n, 20, 50);
+        assert_null(strstr(result.out, "deactivate"));
 }
 
 static void a_mistyped_command_gets_one_line(void **state)
@@ -928,6 +950,7 @@ int main(void)
                 CASE(wrong_lines_send_no_request),
                 CASE(help_is_found_anywhere_in_the_line),
                 CASE(help_fits_a_screen),
+                CASE(the_short_help_names_only_real_commands),
                 CASE(a_mistyped_command_gets_one_line),
                 CASE(messages_of_the_daemon_are_unchanged),
                 CASE(without_a_daemon),

@@ -56,14 +56,12 @@ static int judge_node(const HaSetupNode *n, HaHazards *ret)
                         n->name);
         if (n->is_watchdog_busy)
                 return add(ret, "HA_NO_WATCHDOG", n->name,
-                           MSG(STOP_WDMD_UNSET_RUNTIMEWATCHDOGSEC,
-                               "stop wdmd, unset RuntimeWatchdogSec, or name another device in cluster.cfg"),
+                           MSG(FREE_WATCHDOG_OR_NAME_ANOTHER, "stop wdmd, unset RuntimeWatchdogSec, or name another "
+                                                              "device with pvesm fencing set --watchdog"),
                            MSG(ANOTHER_PROGRAM_USES_WATCHDOG_NODE, "another program uses the watchdog of node '%s'"),
                            n->name);
         if (n->lacks_watchdog)
-                return add(ret, "HA_NO_WATCHDOG", n->name,
-                           MSG(LOAD_DRIVER_WATCHDOG_SOFTDOG,
-                               "load the driver of its watchdog, or softdog, and name the device in cluster.cfg"),
+                return add(ret, "HA_NO_WATCHDOG", n->name, MSG(RUN_HA_ENABLE, "run ha-manager enable"),
                            MSG(NODE_HAS_NO_WATCHDOG,
                                "node '%s' has no watchdog, so nothing would stop its guests if it hung"),
                            n->name);
@@ -85,11 +83,11 @@ int ha_hazards_find(const HaSetup *s, HaHazards *ret)
                                 "with %s in corosync.conf, both sides of a split could run a guest"),
                             s->split_option));
         else if (!s->is_fencing_automatic && s->fencing_error[0])
-                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(CORRECT_FILE, "correct that file"),
+                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
+                            MSG(CORRECT_WITH_FENCING_SET, "correct that with pvesm fencing set"),
                             MSG(FENCING_IS_NOT_AUTOMATIC, "fencing is not automatic: %s"), s->fencing_error));
         else if (!s->is_fencing_automatic)
-                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
-                            MSG(RUN_FENCING_SET_MODE_AUTO, "run pvesm fencing set --mode auto"),
+                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(RUN_HA_ENABLE, "run ha-manager enable"),
                             MSG(FENCING_NOT_AUTOMATIC, "fencing is not automatic")));
         for (size_t i = 0; i < s->n_nodes; i++)
                 r = judge_node(&s->nodes[i], ret);

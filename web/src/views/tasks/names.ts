@@ -61,6 +61,7 @@ export const taskName = catalogue({
   separate: ['Separate node', 'Knoten herauslösen', '分离节点', 'Відокремлення вузла'],
   fence: ['Fence node', 'Knoten aussperren', '屏蔽节点', 'Блокування вузла'],
   unfence: ['Unfence node', 'Knoten wieder zulassen', '解除节点屏蔽', 'Розблокування вузла'],
+  haenable: ['Enable HA', 'HA aktivieren', '启用 HA', 'Увімкнення HA'],
   hafailover: ['Failover', 'Failover', '故障转移', 'Аварійне перемикання'],
   imgupload: ['Upload', 'Hochladen', '上传', 'Завантаження на сервер'],
   download: ['Download', 'Herunterladen', '下载', 'Завантаження'],
