@@ -2,15 +2,15 @@
 # COUNT_SCALE: a tenth in check and check-lab, all of them in soak.
 LAB_JOBS ?= 2
 
-.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc lab-zfs lab-nvme lab-site
+.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-virtinst lab-systemd lab-fc lab-zfs lab-nvme lab-site
 
-lab-root: lab-node lab-ceph lab-filers lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
+lab-root: lab-node lab-ceph lab-filers lab-virtinst lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
 
 lab-node lab-ceph: lab-%:
 	$(Q)tests/lab/rootfs $* > /dev/null || [ $$? = 77 ]
 
-lab-filers:
-	$(Q)tests/lab/layer filers > /dev/null || [ $$? = 77 ]
+lab-filers lab-virtinst: lab-%:
+	$(Q)tests/lab/layer $* > /dev/null || [ $$? = 77 ]
 
 lab-zfs lab-nvme: lab-%:
 	$(Q)tests/lab/emulated/image $* > /dev/null || [ $$? = 77 ]

@@ -13,7 +13,7 @@ from .parts import COMMANDS, GATE, Part, selectors
 PLAIN, SANITIZED, QUICK = "build", "build-asan", "build-quick"
 # What a need makes. Images come first: they wait for the network while the compiler runs.
 GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debian": "other-debian-root", "web": "web web-types",
-         "filers": "lab-filers", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types",
+         "filers": "lab-filers", "virtinst": "lab-virtinst", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types",
          "previous": "release-previous", "too-old": "release-0.5.0", "site": "lab-site",
          "clients": "clients", "release": "release-first", "valgrind": "build/tests/pidfd.so", "libfuzzer": "fuzzers"}
 PACKAGES = {"npm": ["web"], "web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"],

@@ -12,7 +12,7 @@ WEB_BENCHMARK = "web/tests/speed.test.ts"
 ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
 GATE_BUDGET, CHECK_BUDGET = 1900, 18500  # CPU seconds
-IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "site"}
+IMAGES = {"lab", "ceph", "fc", "filers", "virtinst", "zfs", "nvme", "systemd", "site"}
 MARKS = {"once", "quick", "wide"}  # they stand among the needs, but ask for nothing
 NEEDS = IMAGES | MARKS | {"release", "previous", "too-old", "npm", "web", "clients", "valgrind", "libfuzzer", "debian",
                           "lintian", "backup", "guestfish", "alone", "idle"}

@@ -11,6 +11,7 @@ from .state import HERE, run
 PROGRAMS = ("/usr/sbin/libvirtd", "/usr/bin/virsh", "/usr/lib/libvirt/libvirt_iohelper", "/usr/lib/libvirt/virt-aa-helper",
             "/usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so", "/usr/lib/*/libvirt/connection-driver/libvirt_driver_secret.so",
             "/usr/lib/*/libvirt/connection-driver/libvirt_driver_storage.so",
+            "/usr/lib/*/libvirt/storage-backend/libvirt_storage_backend_fs.so",
             "/usr/lib/*/libvirt/storage-backend/libvirt_storage_backend_logical.so", "/usr/lib/*/libvirt/storage-file/*.so")
 
 

@@ -10,6 +10,7 @@ that is killed and started again has the same data, the same file handles, and l
 """
 import os
 import signal
+from pathlib import Path
 
 from . import server
 from .state import LabError, run, wait_for
@@ -33,6 +34,10 @@ LOG {{ Default_Log_Level = EVENT; }}
 QEMU_UID = 64055
 _SQUASHED = f"""EXPORT {{ Export_Id = 22; Path = /share/exports/squashed; Pseudo = /squashed; Filesystem_id = 2.22; FSAL {{ Name = VFS; }}
         Squash = Root_Squash; Anonymous_Uid = {QEMU_UID}; Anonymous_Gid = {QEMU_UID}; }}
+"""
+NOBODY_UID = 65534
+_NOBODY = f"""EXPORT {{ Export_Id = 21; Path = /share/exports/nobody; Pseudo = /nobody; Filesystem_id = 1.21; FSAL {{ Name = VFS; }}
+        Squash = Root_Squash; Anonymous_Uid = {NOBODY_UID}; Anonymous_Gid = {NOBODY_UID}; }}
 """
 
 
@@ -98,6 +103,30 @@ def up(lab, n):
             f.seek(before)
             return _READY.encode() in f.read()
     wait_for(f"NFS server {n} (see {log})", ready, 120)
+
+
+def export_for_nobody(lab):
+    """Adds the export /nobody to server 1. It squashes root to the user nobody, as servers do by default."""
+    os.makedirs(exports(lab, "nobody"))
+    os.chown(exports(lab, "nobody"), NOBODY_UID, NOBODY_UID)
+    with open(os.path.join(lab.share, "nfs", "ganesha1.conf"), "a", encoding="ascii") as f:
+        f.write(_NOBODY)
+    os.kill(lab.pid(name(1)), signal.SIGHUP)
+    log = Path(lab.logs, name(1) + ".log")
+    wait_for(f"the export /nobody (see {log})", lambda: b"Reread exports complete" in log.read_bytes(), 120)
+
+
+def start_sshd(lab, n, public_key):
+    """Lets root log in to server n with the key in that file. Needs the layer "virtinst". What root installs there ends with the lab."""
+    script = f"""set -e
+        mount -t tmpfs -o mode=700 tmpfs /root
+        mount -t tmpfs -o mode=755 tmpfs /usr/local
+        install -D {public_key} /root/.ssh/authorized_keys
+        mkdir /run/sshd
+        echo {lab.pid(name(n))} > /run/ganesha/ganesha.pid
+        exec /usr/sbin/sshd -D -e -o ListenAddress={ADDRESSES[n]}"""
+    server.start(lab, "sshd", ["sh", "-c", script])
+    wait_for(f"sshd (see {lab.logs}/sshd.log)", lambda: _listens(lab, 22), 120)
 
 
 def stop(lab, n):

@@ -158,7 +158,7 @@ class OverMakeInstall(InstallCase):
         self.assertIn("lvm.so belongs to no package", systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm"))
         last = writer.end()
         self.assertEqual(self.data("version")["version"], debs.version())
-        self.sh(blocks("1. Install storaged and the hook", "docs/start/libvirt.md")[1])
+        self.sh("apt-get install -y ./storaged-libvirt_*.deb")
         self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
         hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
         self.assertIn("storaged: guest", self.refused(hook))
@@ -238,7 +238,7 @@ class BesideProxmox(InstallCase):
             self.stand_in(name, files, relations)
         self.sh("dpkg --install /share/*.deb")
         before = self.installed()
-        self.sh(blocks("1. Install storaged and the plugin", "docs/start/proxmox.md")[0])
+        self.sh("apt-get install -y --no-install-recommends ./storaged_*.deb ./storaged-{pve,nfs,lvm,ceph}_*.deb; storagectl status")
         served = {t["type"] for t in self.data("schema")["types"] if t["plugin"]}
         self.assertLessEqual({"dir", "nfs", "lvm", "lvmthin", "rbd", "cephfs"}, served)
         self.sh("apt-get install -y ./storaged-clusterfs_*.deb; systemctl start clusterfs")
@@ -261,11 +261,10 @@ class ThreeNodes(InstallCase):
         cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
 
     def new_cluster(self):
-        install, _hook = blocks("1. Install storaged and the hook", "docs/start/libvirt.md")
-        commands, check = blocks("2. Create the cluster", "docs/start/libvirt.md")
-        self.everywhere(install + "systemctl enable --now corosync")
+        first, join = (block.strip().replace("10.0.0.", "10.77.1.") for block in blocks("1. Create the cluster", "docs/start/libvirt.md"))
+        self.everywhere(debs.INSTALL_FOR_CLUSTER + "; systemctl enable --now corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
-        create, second, third = (line.split("#")[0] for line in commands.replace("10.0.0.", "10.77.1.").splitlines())
+        create, second, third = (f"{command} --link0 10.77.1.{n}" for n, command in enumerate((first, join, join), 1))
         self.sh("echo root:lab-password | chpasswd; pvesm add dir early --path /srv/early --nodes n1; " + create)
         # The lab's nodes are slow.
         self.sh(r'''conf=$(sed 's/^totem {/&\n  token: 20000/' /etc/pve/corosync.conf); echo "$conf" > /etc/pve/corosync.conf; pvecm reload''')
@@ -273,7 +272,7 @@ class ThreeNodes(InstallCase):
         self.sh(f"{third} --timeout 600 --token {self.sh('pvecm token')}", 3)
         self.assertRegex(self.sh("pvecm status; cat /etc/pve/storage.cfg", 3), r"(?s)Total votes: +3\n.*dir: early")
         wait_until(lambda: self.on(1, "pvesm doctor --all", timeout=SLOW)[0] == 0, "the nodes reach each other", 600, 1)
-        self.sh(check)
+        self.sh("storagectl cluster status; storagectl doctor")
 
     def nfs(self):
         (nfs,) = blocks("An NFS export", "docs/howto/storage.md")

@@ -11,7 +11,7 @@ from tests.lab.labkit import cluster, san, systemd  # sitecase has added its fol
 from tests.lib.base.harness import REPO, main, wait_until
 from tests.lib.lab.labdomain import PATIENCE, format_of
 from tests.lib.lab.sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
-from tests.lib.project.manual import Manual
+from tests.lib.project.manual import Manual, blocks
 from tests.lib.releases import debs
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "091cdfc917649a9d7cc800a62b03c9e0d0c14984", "0.6.0"
@@ -19,12 +19,18 @@ PREVIOUS_PAGES = {"start/libvirt.md": "install.md", "howto/storage.md": "install
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
 
 
+def with_link(command, n):
+    """The nodes have several networks, so `pvecm` is told which one is the cluster's."""
+    return f"{command.partition(' --link0')[0]} --link0 10.0.0.{n}"
+
+
 class Steps(SiteCase):
     """What several stories do."""
 
     def install_packages(self):
-        for words in "./storaged-clusterfs_", "./storaged-libvirt_":
-            self.everywhere(self.manual.command("start/libvirt.md", words))
+        """The nodes have no repository, and the previous release has no metapackage."""
+        self.everywhere(debs.INSTALL_FOR_CLUSTER)
+        self.everywhere("apt-get install -y ./storaged-libvirt_*.deb")
         self.everywhere(self.manual.command("howto/storage.md", "./storaged-iscsi_"))
 
     def list_package_files(self, n):
@@ -32,12 +38,15 @@ class Steps(SiteCase):
 
     def create_cluster(self):
         self.sh(1, "chpasswd", f"root:{ROOT_PASSWORD}\n")
-        self.follow(1, "start/libvirt.md", "pvecm create")
+        self.sh(1, with_link(self.manual.command("start/libvirt.md", "pvecm create"), 1))
         self.sh(1, cluster.SLOW_TOKEN)
+
+    def join(self, n):
+        self.sh(n, with_link(self.manual.command("start/libvirt.md", "pvecm add 10.0.0.1"), n), f"{ROOT_PASSWORD}\nyes\n")
 
     def join_two_nodes(self):
         for n in 2, 3:
-            self.follow(n, "start/libvirt.md", f"--link0 10.0.0.{n}", f"{ROOT_PASSWORD}\nyes\n")
+            self.join(n)
 
     def add_san_storage(self):
         for command in self.manual.passage("howto/storage.md", "scan iscsi", "add lvm"):
@@ -162,7 +171,9 @@ class NewSite(Steps):
 
 
 class Tutorial(Steps):
-    """Follows docs/start/libvirt.md on a new cluster. The guest keeps its CD drive, so that the image has to be ejected."""
+    """Follows docs/start/libvirt.md on a new cluster, and adds a second disk and a backup.
+
+    The guest keeps its CD drive, so that the image has to be ejected."""
     VALUES = {example: value for example, value in SiteCase.VALUES.items() if "device=cdrom" not in example}
     DISKS = {"vda": VOLUME, "vdb": "ibm:vm-100-disk-1.qcow2"}
 
@@ -185,28 +196,28 @@ class Tutorial(Steps):
         self.assertRegex(self.sh(n, "virsh domblkinfo web vdb"), rf"Capacity: +{6 << 30}\n")
 
     def log_in_to_array(self):
-        for command in self.manual.passage("howto/storage.md", "scan iscsi", "add iscsi"):
-            self.sh(1, command, CHAP_SECRET + "\n")
+        self.follow(1, "start/libvirt.md", "add iscsi", CHAP_SECRET + "\n")
 
     def make_lun_a_storage(self):
-        self.assertIn(san.wwid(1), self.paste("start/libvirt.md", "pvesm lun scan"))
-        self.paste("start/libvirt.md", "pvesm vg add")
+        self.assertIn(san.wwid(1), self.paste("start/libvirt.md", "add lvm"))
 
     def create_guest(self):
         self.sh(1, "truncate -s 1M /srv/debian.iso")
-        self.tell("output", self.start_new_guest(self.manual.block("start/libvirt.md", "virt-install").splitlines()))
-        self.paste("start/libvirt.md", "virsh change-media")
-        self.assertIn("n1", self.paste("start/libvirt.md", "pvesm holders"))
+        create, eject = blocks("3. Create a guest", "docs/start/libvirt.md")
+        self.tell("output", self.start_new_guest(create.splitlines()))
+        self.sh(1, eject)
+        self.assertIn("n1", self.sh(1, f"storagectl holders {VOLUME}"))
 
     def add_second_disk(self):
-        self.paste("start/libvirt.md", "guest disk resize")
+        self.sh(1, "storagectl guest disk add web --storage ibm --size 4G; storagectl guest disk resize web vdb +2G")
         self.has_both_disks(1)
         status, output = self.attempt(3, f"pvesm activate {self.DISKS['vdb']}")
         self.assertNotEqual(status, 0, output)
         self.assertIn("n1", output)
 
     def back_up_guest(self):
-        backup = re.search(r"'(backups:backup/\S+)'", self.paste("start/libvirt.md", "guest backup"))[1]
+        self.sh(1, "storagectl add dir backups --path /srv/backups --content backup")
+        backup = re.search(r"'(backups:backup/\S+)'", self.sh(1, "storagectl guest backup web --storage backups"))[1]
         self.assertRegex(self.sh(1, f"pvesm guest verify {backup}"), "(?s)verified vda.*verified vdb")
         self.domain_writes(1)
 
@@ -216,7 +227,6 @@ class Tutorial(Steps):
 
     def turn_on_ha(self):
         self.prepare_watchdogs()
-        self.everywhere(self.manual.block("start/libvirt.md", "modprobe softdog"))
         self.paste("start/libvirt.md", "ha-manager add")
         self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
         self.eventually(1, "ha-manager plan | grep 'Any one node may fail'", 60)
@@ -226,7 +236,8 @@ class Tutorial(Steps):
         self.fault("power-cut", 2)
         self.home = self.find_guest()
         self.has_both_disks(self.home)
-        self.assertRegex(self.paste("start/libvirt.md", "ha-manager status"), r"running .*vm-100-disk-0.*vm-100-disk-1")
+        self.paste("start/libvirt.md", "ha-manager status")
+        self.assertRegex(self.sh(1, "storagectl guest list --all"), r"running .*vm-100-disk-0.*vm-100-disk-1")
 
     def remove_second_disk(self):
         """The guest is stopped first, since it has no operating system that could give a disk up."""
@@ -354,7 +365,7 @@ class Leave(Steps):
             self.domain_writes(n, name)
 
     def join_second_node(self):
-        self.follow(2, "start/libvirt.md", "--link0 10.0.0.2", f"{ROOT_PASSWORD}\nyes\n")
+        self.join(2)
 
     def create_disks(self):
         self.sh(1, "pvesm set ibm --thin 1 --thin-step 32")

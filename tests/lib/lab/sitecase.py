@@ -25,6 +25,7 @@ SITE_VALUES = {
     r"\bsan\b": "ibm",
     # The guest is one boot sector, on the least hardware. labdomain.py explains the capability;
     # virt-install declares its XML namespace only along with an option for QEMU.
+    r" --network bridge=br0": "",
     r"--cdrom \S+": "--import --noautoconsole",
     r"--disk \S+,device=cdrom": "--disk none",
     r"--memory 2048":

@@ -15,6 +15,8 @@ from tests.lib.base.harness import BUILD, REPO, run
 
 # Without debug packages and compression, which take most of the time.
 QUICK = {"DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
+# What a member of a cluster needs, for a node that has the packages as files in its working directory.
+INSTALL_FOR_CLUSTER = "apt-get install -y --no-install-recommends ./storaged_*.deb ./storaged-{pvesm,clusterfs,nfs}_*.deb nfs-common"
 PACKAGING = ["debian/**", "tools/make-deb"]
 
 

@@ -10,6 +10,7 @@ import unittest
 
 from tests.lib.base.harness import BUILD, REPO, main, needs_program, run, wait_until
 from tests.lib.cluster.cluster import cluster_is_possible
+from tests.lib.project.manual import Manual
 from tests.lib.proxmox import pvereplay
 from tests.lib.proxmox.pveplugin import needs_perl
 
@@ -76,6 +77,14 @@ class Trial(pvereplay.Replay):
         self.assertIn(f"guest {FIRST_ID + 4} was refused the disk on n3", done.out)
         self.assertIn("Storage 'sa' has passed 11 steps; 1 did not apply.", done.out)
         self.assertEqual((self.files(), done.err), (before, ""))
+
+    def test_the_command_of_the_setup_page_passes(self):
+        self.n1.d.pvesm("set", "local", "--content", "iso,vztmpl,backup")  # as Proxmox VE's installer leaves it
+        wait_until(lambda: "local" in self.sh("n1", "pvesm status --content backup"), "local takes backups")
+        _program, *words = Manual().command("start/proxmox.md", "storaged-pve-trial").replace("ibm", "sa").split()
+        done = self.trial(*words)
+        self.assertEqual(done.rc, 0, done.out + done.err)
+        self.assertIn("Storage 'sa' has passed", done.out.splitlines()[-1])
 
     def test_a_node_without_the_storage_and_a_backup_that_must_stay(self):
         self.n1.d.pvesm("set", "sa", "--nodes", "n1,n3")
