@@ -187,7 +187,7 @@ int job_ha_enable(Job *j, const char *driver, const char *user, json_object **re
         TRY(check_members(c, err));
         TRY(job_become_task(j, &(TaskSpec) { user }, err));
         TRY(pve_is_host(c) ? follow_pve_ha(j, &plan, err) : enable_own_ha(j, driver, &plan, err));
-        TRY(job_readiness_report(j, NULL, ret, err));
+        TRY(job_readiness_report_with_hints(j, ret, err));
         JSON_SET(*ret, J_VALUE("plan", TAKE(plan)));
         return 0;
 }

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/problem/doctor.h"
 #include "modules/health/doctor/examination.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -98,13 +99,17 @@ static int ask_nodes(Job *j, Report *r, const char *storage, struct storaged_err
         return job_check_stop(j, err);
 }
 
-static int examine_cluster(Job *j, Report *r, struct storaged_error *err)
+static int examine_cluster(Job *j, Report *r, bool wants_hints, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO_JSON *findings = NULL;
+        AUTO_JSON *wanted = json_array();
 
         TRY(job_examine_cluster(j, &findings, err));
-        add_findings(r, findings);
+        JSON_EACH (finding, findings)
+                if (wants_hints || doctor_is_problem(finding))
+                        json_array_append(wanted, json_object_get(finding));
+        add_findings(r, wanted);
         if (membership_is_cluster(c->members) && membership_needs_all(c->members))
                 add_finding(
                         r, NULL, "info", "HA_TOO_FEW_VOTES",
@@ -113,18 +118,28 @@ static int examine_cluster(Job *j, Report *r, struct storaged_error *err)
         return 0;
 }
 
-int job_readiness_report(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+static int make_report(Job *j, const char *storage, bool wants_hints, json_object **ret, struct storaged_error *err)
 {
         AUTO(report_deinit) Report r = { json_array(), json_array() };
         AUTO_JSON *fencing = json_array();
 
         TRY(ask_nodes(j, &r, storage, err));
         if (!storage)
-                TRY(examine_cluster(j, &r, err));
+                TRY(examine_cluster(j, &r, wants_hints, err));
         VEC_EACH (id, &r.tried)
                 if (!strlist_has(&r.unable, *id))
                         alloc_check(json_push_unique(fencing, *id) >= 0);
         *ret = JSON_OBJECT(J_VALUE("nodes", TAKE(r.nodes)), J_VALUE("fencing-storages", TAKE(fencing)),
                            J_VALUE("findings", TAKE(r.findings)));
         return 0;
+}
+
+int job_readiness_report(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        return make_report(j, storage, false, ret, err);
+}
+
+int job_readiness_report_with_hints(Job *j, json_object **ret, struct storaged_error *err)
+{
+        return make_report(j, NULL, true, ret, err);
 }

@@ -106,6 +106,7 @@ class Growing(MachinesTest):
         with writing(n1):
             report = n2.d.pvesm("cluster", "join", "--token", token, "--human", timeout=400).out
             self.assertRegex(report, r"(?s)\nn1 +online -\nn2 +online -\n.*info HA_TOO_FEW_VOTES: ")
+            self.assertNotIn("ALARMS_REACH_NOBODY", report)  # it prevents neither a start nor a failover
             self.assertFalse(former_key.exists())
             self.assertNotEqual(n1.path(n1.authkey).read_bytes(), b"a" * 256)
             self.pvecm_refused(n3, f"add --token {token}", "unknown, used or expired")
