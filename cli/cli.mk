@@ -1,4 +1,4 @@
-# What the commands and the daemon learn from each other at build time (decision 0140). The steps, in their order:
+# What the commands and the daemon learn from each other at build time (decision 0030). The steps, in their order:
 # the tables of commands -> command-words.c -> libstoraged.a -> api-routes.c -> pvesm
 GENERATED := $(B)/generated
 

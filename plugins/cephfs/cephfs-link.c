@@ -5,7 +5,7 @@
  * storage, and the number of a locked file). The successor first has the servers end the old session
  * (CEPH_RECLAIM_RESET). Invariant: a name belongs to the only running process that holds the lock of its number.
  *
- * Calls on a session have no timeout, so all of them run under the watch (docs/dev/decisions/0016, 0023).
+ * Calls on a session have no timeout, so all of them run under the watch (docs/dev/decisions/0016).
  */
 #include "base/message.h"
 #include "cephfs/cephfs.h"

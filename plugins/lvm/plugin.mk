@@ -1,4 +1,4 @@
-# LVM in process: liblvm2cmd (GPL-2.0-only) is linked by the types lvm and lvmthin and nowhere else; docs/dev/decisions/0015.
+# LVM in process: liblvm2cmd (GPL-2.0-only) is linked by the types lvm and lvmthin and nowhere else; docs/dev/lvm.md.
 LVM_LIBS := -llvm2cmd -ldevmapper -ljson-c -lblkid -lquorum
 lvm_SRC := $(wildcard $(patsubst %,plugins/lvm/%*.c,fencing/ layers/ locks/ lun-copy/ lun-test/) plugins/lvm/*.c)
 lvm_LIBS = $(LVM_LIBS) -ldlmcontrol

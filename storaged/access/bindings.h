@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Keeps the rights on /vms/NAME with the libvirt guest for which they were granted (decision 0101). The functions do no
+ * Keeps the rights on /vms/NAME with the libvirt guest for which they were granted (decision 0048). The functions do no
  * I/O.
  *
  * A libvirt guest's name is unique only on its node, and may change or be reused. So for each name on which rights were

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Reports that storaged was about to store a record that breaks one of its rules. That is always a bug in storaged, and
- * never bad input. The caller must not write the record: docs/dev/decisions/0125-invariants.md.
+ * never bad input. The caller must not write the record: docs/dev/decisions/0012-leases-and-tickets.md.
  */
 #include <storaged/error.h>
 

@@ -5,7 +5,7 @@
 
 /*
  * The default time in seconds after which a node that has left the cluster is presumed dead. See
- * docs/dev/decisions/0012-leases-and-tickets.md.
+ * docs/dev/leases.md.
  */
 #define GONE_AFTER_S 150u
 

@@ -367,7 +367,7 @@ const RecordKind logouts_record_kind = {
         .path = OURS "logouts.json",
         ABOUT("0.7.0", "The issue times of the tickets that each user has logged out. Written at a logout, under the "
                        "lock `storaged-logouts`, and expired tickets are dropped then."),
-        .decision = "0225",
+        .decision = "0048",
         .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_OPAQUE,

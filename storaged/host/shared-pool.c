@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Assigns worker processes to clients, such as storages (docs/dev/decisions/0042).
+ * Assigns worker processes to clients, such as storages (docs/dev/decisions/0001).
  *
  * The storages of a plugin with STORAGED_PLUGIN_POOLED take turns using POOL_SIZE workers. A worker whose call takes
  * long no longer counts towards that number, so another one is started. A storage that hangs thus keeps its process,

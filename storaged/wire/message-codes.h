@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Fixed codes for sentences, so that a client can translate them (docs/dev/decisions/0052). They are for display:
+ * Fixed codes for sentences, so that a client can translate them (docs/dev/decisions/0141). They are for display:
  * storaged decides nothing by them. PUBLIC_MSG() in base/message.h gives a message such a code. Pure; fuzzed.
  */
 #include <json-c/json.h>

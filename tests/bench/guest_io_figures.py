@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A guest's I/O on a thin disk, in turns with a raw volume: first in memory, and then on a real disk.
 
-The volumes alternate several times within a turn, because a machine's speed drifts within a second (decision 0180).
+The volumes alternate several times within a turn, because a machine's speed drifts within a second (decision 0112).
 On a real disk, a series of writes is not divided, because one volume's flush would also pay for the other volume's writes.
 Each volume has its own QEMU with a virtio disk. Loop devices stand for the logical volumes, and take up to 5 GiB.
 The thin disk's layout, its options in QEMU and its tuning all come from storaged's own code.

@@ -3,7 +3,7 @@
  * Tickets. The lease says which nodes may have the volume active, the ticket which of them will keep it. A ticket is
  * decided once, under the volume's lock: prepared → committing or prepared → aborting. From then on each node derives
  * its next step from the two records alone, and repeats it after a crash: the node that has to go leaves the lease,
- * then the other one becomes exclusive, then the ticket is removed. docs/dev/decisions/0012-leases-and-tickets.md has
+ * then the other one becomes exclusive, then the ticket is removed. docs/dev/leases.md has
  * the table.
  */
 #include "core/volume/ticket.h"

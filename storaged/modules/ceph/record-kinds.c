@@ -25,7 +25,7 @@ const RecordKind blocklist_record_kind = {
         .path = OURS "blocklist/*.json",
         ABOUT("0.5.0", "An entry that storaged has put on Ceph's blocklist. The worker writes it before "
                        "it adds the entry."),
-        .decision = "0083",
+        .decision = "0060",
         .writer = WRITER_ANY_NODE,
         FATE(DROPPED, REPLACED),
         .flags = RECORD_OPAQUE,

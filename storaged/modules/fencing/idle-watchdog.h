@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Feeds a watchdog that is no longer needed, but whose driver can't stop it (nowayout). See decision 0106. */
+/* Feeds a watchdog that is no longer needed, but whose driver can't stop it (nowayout). See decision 0064. */
 #include <errno.h>
 
 #include "core/core.h"

@@ -76,7 +76,7 @@ const RecordKind keyed_groups_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "keyed-groups",
         ABOUT("0.6.0", "On Proxmox VE, the volume groups on which an activation registers that key, between commas."),
-        .decision = "0145",
+        .decision = "0060",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };
@@ -85,7 +85,7 @@ const RecordKind idle_watchdog_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "idle-watchdog",
         ABOUT("0.5.0", "The watchdog that storaged has given up, and that may still run."),
-        .decision = "0106",
+        .decision = "0064",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };

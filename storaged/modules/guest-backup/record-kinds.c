@@ -63,7 +63,7 @@ static const RecordKind excluded_disks_record_kind = {
         .path = OURS "excluded-disks.json",
         ABOUT("0.7.0", "Which disk each exclusion of a backup job has meant at first. Written under the lock "
                        "`storaged-excluded-disks`."),
-        .decision = "0235",
+        .decision = "0055",
         .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,

@@ -7,7 +7,7 @@
 const RecordKind double_use_record_kind = {
         .path = OURS "double-use/*.json",
         ABOUT("0.5.0", "The disks that two guests of Proxmox VE had when a node was upgraded."),
-        .decision = "0082",
+        .decision = "0012",
         .writer = WRITER_ANY_NODE,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,

@@ -8,7 +8,7 @@ const RecordKind outage_pause_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "outage-pauses/*.json",
         ABOUT("0.7.0", "Says that storaged has paused a guest, for a lost LUN or a pvmove. Written before the pause."),
-        .decision = "0225",
+        .decision = "0055",
         FATE(KEPT, KEPT),
         .flags = RECORD_DISPOSABLE,
 };

@@ -24,7 +24,7 @@ const RecordKind guest_run_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "guest-runs/*.json",
         ABOUT("0.5.0", "A guest that has started, until storaged sees it end with a saved definition."),
-        .decision = "0102",
+        .decision = "0100",
         FATE(KEPT, KEPT),
         .flags = RECORD_DISPOSABLE,
 };
@@ -33,7 +33,7 @@ const RecordKind volatile_guest_run_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "unsaved-guest-runs/*.json",
         ABOUT("0.5.0", "Stands in for a record of `guest-runs` that could not be written to the disk."),
-        .decision = "0102",
+        .decision = "0100",
         FATE(KEPT, KEPT),
         .flags = RECORD_DISPOSABLE,
 };
@@ -43,7 +43,7 @@ const RecordKind disk_removal_record_kind = {
         .path = "disk-removals/*.json",
         ABOUT("0.7.0", "The unsafe disks that are being taken away from a running guest, and whether storaged has "
                        "paused the guest for that. Written before the pause."),
-        .decision = "0210",
+        .decision = "0100",
         FATE(KEPT, KEPT),
         .flags = RECORD_DISPOSABLE,
 };
@@ -72,7 +72,7 @@ static const RecordKind disk_identities_record_kind = {
         .path = OURS "disk-identities.json",
         ABOUT("0.7.0", "The serial numbers of the last 4000 volumes, and which are copies of a guest's disk. Written "
                        "under the lock `storaged-disk-identities`."),
-        .decision = "0235",
+        .decision = "0055",
         .writer = WRITER_LOCK_HOLDER,
         FATE(KEPT, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,

@@ -3,7 +3,7 @@
 /*
  * The evidence with which a side of the cluster that has quorum, but no majority, asks proof_judge() whether a missing
  * node can change the same thing: a volume group, the cluster directory, or a volume that no guest has. See decision
- * 0090.
+ * 0079.
  */
 #include "cluster/membership.h"
 #include "core/job/background-task.h"

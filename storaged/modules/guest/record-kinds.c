@@ -14,7 +14,7 @@ const RecordKind stopped_node_record_kind = {
         .path = OURS "stopped/*",
         ABOUT("0.5.0", "The node's storaged has stopped cleanly, so a lone node may change shared "
                        "volume groups, move disks, and activate unused volumes."),
-        .decision = "0090",
+        .decision = "0079",
         .writer = WRITER_ITS_NODE,
         FATE(WITH_NODE, REPLACED),
         .flags = RECORD_OPAQUE,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Leaves one copy of a guest that libvirt migrates to this node (decision 0122).
+ * Leaves one copy of a guest that libvirt migrates to this node (decision 0065).
  *
  * If virsh ends in the last step of a migration, libvirt keeps both copies, and the source's is paused. If only the
  * target's final reply is lost, libvirt resumes the source's copy, although the guest already runs on the target.

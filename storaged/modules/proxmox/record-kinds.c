@@ -17,7 +17,7 @@ const RecordKind pve_settings_record_kind = {
         .path = OURS "settings/*",
         ABOUT("0.5.0", "The settings that Proxmox VE would delete without the plugin. Written under "
                        "the lock of storage.cfg."),
-        .decision = "0081",
+        .decision = "0061",
         .writer = WRITER_ANY_NODE,
         FATE(WITH_STORAGE, REPLACED),
         .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,

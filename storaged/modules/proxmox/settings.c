@@ -6,7 +6,7 @@
  * It stays in the copy, and is reported until it is restored or the copy is deleted.
  *
  * When our `pvesm` or that of Proxmox VE deletes a setting, it also takes the setting out of the copy. Both do so under
- * the lock of storage.cfg, and this file takes the same lock to write a copy (decision 0081).
+ * the lock of storage.cfg, and this file takes the same lock to write a copy (decision 0061).
  */
 #include "modules/proxmox/settings.h"
 

@@ -70,7 +70,7 @@ const RecordKind guest_lun_record_kind = {
         .path = "guest-luns/*",
         ABOUT("0.7.0",
               "Says that a guest has the LUN with this WWID as a disk. udev's rules look for it, also at boot."),
-        .decision = "0225",
+        .decision = "0014",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };
@@ -79,7 +79,7 @@ const RecordKind read_only_lun_record_kind = {
         .place = RECORD_IN_RUN,
         .path = "read-only-luns/*",
         ABOUT("0.7.0", "Says that storaged has made the LUN's map read-only, because another node has its lease."),
-        .decision = "0225",
+        .decision = "0014",
         FATE(KEPT, KEPT),
         .flags = RECORD_OPAQUE,
 };

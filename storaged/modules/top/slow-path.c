@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docs/dev/decisions/0117-slow-path-alarm.md gives the reasons for these rules. */
+/* docs/dev/decisions/0051-monitoring.md gives the reasons for these rules. */
 #include "modules/top/slow-path.h"
 
 #include <sys/param.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The layout of the qcow2 images that storaged creates on LVM (decision 0180). All of them have subclusters, so the
+ * The layout of the qcow2 images that storaged creates on LVM (decision 0112). All of them have subclusters, so the
  * size of a cluster determines the rest. All sizes are in bytes, and no function does I/O.
  */
 #include <stdint.h>

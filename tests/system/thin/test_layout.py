@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""QEMU agrees with what storaged computes for each layout of a thin disk (decision 0180). lab_thin_layout.py tests the disks' lives."""
+"""QEMU agrees with what storaged computes for each layout of a thin disk (decision 0112). lab_thin_layout.py tests the disks' lives."""
 import json
 import unittest
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Takes unsafe disks away from the libvirt guest into which they were hot-plugged (decision 0210). */
+/* Takes unsafe disks away from the libvirt guest into which they were hot-plugged (decision 0100). */
 #include "core/problem/problem.h"
 
 /* Checks the guest's disks in the background, without waiting for the work on any other guest. */

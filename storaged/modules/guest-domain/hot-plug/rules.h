@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Decides which hot-plugged disks are unsafe, and how they are taken away from their guest (decision 0210). Pure. */
+/* Decides which hot-plugged disks are unsafe, and how they are taken away from their guest (decision 0100). Pure. */
 #include <stdbool.h>
 
 /* What is known for certain about a disk that a running guest may write to. */
