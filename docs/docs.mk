@@ -1,5 +1,5 @@
 # The OpenAPI document (decision 0050), and the pages of the manual that the build completes.
-BUILT_PAGES := $(patsubst %,$(B)/docs/%.md,reference/api reference/codes reference/properties dev/records)
+BUILT_PAGES := $(patsubst %,$(B)/docs/%.md,reference/api reference/codes reference/properties dev/records dev/promises)
 
 all: $(B)/openapi.json $(B)/record-kinds $(BUILT_PAGES)
 
@@ -36,5 +36,9 @@ $(B)/docs/reference/properties.stamp: tools/manual/properties_page.py $(B)/schem
 
 $(B)/docs/dev/records.stamp: $(B)/record-kinds docs/dev/records.md tools/records-docs
 	$(call write_page,tools/records-docs $(B))
+
+PROMISE_SOURCES := $(shell find tests -type f -name '*.py' -o -type f -name '*.c')
+$(B)/docs/dev/promises.stamp: tools/promises-docs docs/dev/promises.md $(PROMISE_SOURCES)
+	$(call write_page,$^)
 
 $(BUILT_PAGES): %.md: %.stamp ;

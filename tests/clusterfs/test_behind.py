@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A node that is behind the others does not lose what it acknowledges.
 
 n3's daemon stands still while n1 replaces, removes or moves away a file; n1's change is acknowledged. Then somebody on n3

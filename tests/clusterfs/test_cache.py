@@ -82,6 +82,7 @@ class Default(ClusterCase):
         self.assertEqual(sorted(os.listdir(self.c[2].path(top))), sorted(files))
         return top
 
+    # Guarantee: no-lost-write
     def test_every_change_invalidates_a_listing(self):
         changes = {
             "overwrite": (lambda a, b: put(a, "333"), (3, 2)),
@@ -99,6 +100,7 @@ class Default(ClusterCase):
                 catch_up(reader)
                 self.assertEqual((size(reader.path(top, "a")), size(reader.path(top, "b"))), want)
 
+    # Guarantee: no-lost-write
     def test_directories_are_invalidated(self):
         writer, reader, top = self.c[0], self.c[2], self.listed()
         os.stat(reader.path(top))
@@ -135,6 +137,7 @@ class Default(ClusterCase):
         put(f"/proc/self/fd/{fd}", "22")
         self.assertEqual((get(path), size(fd)), ("22", 2))
 
+    # Guarantee: no-lost-write
     def test_history_of_stat_is_linearizable(self):
         """The register is the size of a file. n1 and n2 write it while n3 lists its directory without a pause."""
         reader, top = self.c[2], self.listed(a="")
@@ -163,6 +166,7 @@ class Default(ClusterCase):
         self.assertIsNone(goes_back(plain))
         self.tell(f"{len(history)} writes and ordered reads, {len(plain)} plain reads")
 
+    # Guarantee: no-lost-write
     def test_open_never_fails_while_the_file_is_replaced(self):
         top, opens = self.listed(a="whole"), itertools.count()
 
@@ -184,6 +188,7 @@ class Default(ClusterCase):
                 replace(self.c[0].path(top, "a"), "whole")
         self.tell(f"{next(opens)} calls of open()")
 
+    # Guarantee: no-lost-write
     def test_open_never_fails_while_the_file_is_removed_and_created(self):
         top, opens = self.listed(a=""), itertools.count()
 
@@ -233,6 +238,7 @@ class Default(ClusterCase):
                         is_excluded = is_errno(lambda: fcntl.flock(second, fcntl.LOCK_EX | fcntl.LOCK_NB), errno.EWOULDBLOCK)
                         self.assertEqual(is_excluded, first.read() == "new")
 
+    # Guarantee: no-lost-write
     def test_loss_of_quorum_invalidates_modes(self):
         node, top = self.c[2], self.listed(a="1")
         self.c[0].stop_fs()
@@ -249,6 +255,7 @@ class CachedListings(Default):
     OPEN_MODES = Default.OPEN_MODES[:-1]
     UNCACHED = "priv"
 
+    # Guarantee: no-lost-write
     def test_stat_after_a_listing_needs_no_request(self):
         node = self.c[2]
         top = node.path(self.listed(**{f"f{i}": "x" * i for i in range(100)}))

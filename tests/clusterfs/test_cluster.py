@@ -24,6 +24,7 @@ class ThreeNodes(ClusterCase):
 
     # --- ordinary work
 
+    # Guarantee: no-lost-write
     def test_change_is_seen_by_others_within_50_ms(self):
         c = self.c
         stats, lists = [], []
@@ -53,6 +54,7 @@ class ThreeNodes(ClusterCase):
         assert max(took) < yard.allows(1), [round(s, 4) for s in took]
         os.unlink(c[0].path("size"))
 
+    # Guarantee: no-lost-write
     def test_subscribers_on_other_nodes_are_told(self):
         c = self.c
         s = c[2].subscribe()
@@ -96,6 +98,7 @@ class ThreeNodes(ClusterCase):
         assert len(taken) > 20 and len(set(taken)) == 3, taken
         self.tell(f"{len(taken)} times")
 
+    # Guarantee: no-lost-write
     def test_lock_is_renewed_by_its_node_and_expires(self):
         c = self.c
         lock = "priv/lock/expire"
@@ -136,6 +139,7 @@ class ThreeNodes(ClusterCase):
             assert len(won) == 1, won
             os.unlink(c[0].path(f"excl{i}"))
 
+    # Guarantee: no-lost-write
     def test_no_reader_sees_a_truncated_or_mixed_file(self):
         c = self.c
         size, stop, bad, n = 300000, [], [], [0]
@@ -207,6 +211,7 @@ class ThreeNodes(ClusterCase):
         lines = get(c[0].path("appended")).splitlines()
         assert sorted(lines) == sorted(f"{n.name} {i}" for n in c.nodes for i in range(40)), len(lines)
 
+    # Guarantee: no-lost-write
     def test_vmid_is_unique_across_nodes(self):
         c = self.c
         for n in c.nodes:
@@ -217,6 +222,7 @@ class ThreeNodes(ClusterCase):
         os.rename(c[1].path("nodes/n1/qemu-server/100.conf"), c[1].path("nodes/n2/qemu-server/100.conf"))
         wait_until("moved", lambda: json.load(open(c[2].path(".vmlist")))["ids"]["100"]["node"] == "n2")
 
+    # Guarantee: no-lost-write
     def test_large_writes_do_not_delay_small_ones(self):
         c = self.c
         stop, data = [], os.urandom(1 << 20)
@@ -239,6 +245,7 @@ class ThreeNodes(ClusterCase):
         c.wait_same()
         self.tell(f"p50 {percentile(times, .5) * 1000:.1f} ms, p99 {percentile(times, .99) * 1000:.0f} ms")
 
+    # Guarantee: no-lost-write
     def test_corosync_conf_is_handed_over(self):
         c = self.c
         conf = c.conf(2)
@@ -256,6 +263,7 @@ class ThreeNodes(ClusterCase):
 
     # --- faults
 
+    # Guarantee: no-lost-write
     def test_failed_database_write_fails_that_write_not_the_node(self):
         c = self.c
         c[1].stop_fs()
@@ -276,6 +284,7 @@ class ThreeNodes(ClusterCase):
         c[1].start_fs()
         self.whole()
 
+    # Guarantee: no-lost-write
     def test_kill_9_while_writing_loses_nothing(self):
         c = self.c
         writers = [Writer(c[0], "ka"), Writer(c[1], "kb")]
@@ -314,6 +323,7 @@ class ThreeNodes(ClusterCase):
         assert not w.errors
         self.tell(f"longest write {w.longest:.2f} s")
 
+    # Guarantee: no-lost-write
     def test_ends_beside_a_corosync_that_stands_still(self):
         n = self.c[2]
         put(n.path("kept"), "1")
@@ -344,6 +354,7 @@ class ThreeNodes(ClusterCase):
         self.whole()
         w.check(c[2])
 
+    # Guarantee: no-lost-write
     def test_minority_is_read_only_and_rejoins(self):
         c = self.c
         put(c[0].path("before"), "1")
@@ -398,6 +409,7 @@ class ThreeNodes(ClusterCase):
                 w.check(n)
         return ", ".join(f"{w.node.name} {len(w.errors)} of {w.count} refused" for w in writers)
 
+    # Guarantee: no-lost-write
     def test_local_mode_edits_do_not_win(self):
         c = self.c
         put(c[0].path("storage.cfg"), "majority, old\n")
@@ -443,6 +455,7 @@ class ThreeNodes(ClusterCase):
         assert get(c[1].path("many/299")) == "299" * 50
         self.tell(f"{time.monotonic() - t:.2f} s")
 
+    # Guarantee: upgrades
     def test_versions_meet_without_harm(self):
         """A rolling upgrade: now and next together, all next, back; and one that can't speak with the others."""
         c, next_version = self.c, str(int(subprocess.check_output([PROGRAM, "--version"]).split()[-1]) + 1)
@@ -475,6 +488,7 @@ class ThreeNodes(ClusterCase):
         self.whole()
         assert get(c[1].path("wire")) == "d"
 
+    # Guarantee: no-lost-write
     def test_power_cut_of_all_nodes(self):
         c = self.c
         writers = [Writer(n, f"pw{n.id}") for n in c.nodes]

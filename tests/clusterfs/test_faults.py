@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """clusterfs, and Corosync below it, are killed and frozen at every type of message, the database torn and the disk filled:
 nothing is lost.
 
@@ -133,11 +134,13 @@ class Faults(ClusterCase):
         for n in self.c.nodes:
             w.check(n)
 
+    # Guarantee: availability
     def test_killed_at_each_type_of_message(self):
         for kind in TYPES:
             with self.subTest(kind):
                 self.strike(kind, "kill")
 
+    # Guarantee: availability
     def test_frozen_at_each_type_of_message(self):
         for kind in TYPES if SCALE >= 1 else ("state", "change", "index", "checksum"):
             with self.subTest(kind):
@@ -237,11 +240,13 @@ class Faults(ClusterCase):
         for n in self.c.nodes:
             w.check(n)
 
+    # Guarantee: availability
     def test_corosync_killed_at_each_type_of_message(self):
         for moment, kind in COROSYNC_KILLED:
             with self.subTest(moment=moment, kind=kind):
                 self.strike_corosync(moment, kind, "kill")
 
+    # Guarantee: availability
     def test_corosync_frozen_at_each_type_of_message(self):
         """For longer than the others wait for its token: it thaws into a ring that has gone on without it."""
         for moment, kind in COROSYNC_FROZEN:

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A change is made only while the lock it was asked for under is there: whatever stood still, and for how long."""
 import errno
 import json

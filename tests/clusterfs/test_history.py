@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """The checker of histories: it must refuse what no register does, and accept what one did."""
 import itertools
 import random

@@ -91,6 +91,7 @@ def damage(l):
 
 @unittest.skipIf(cluster_why_not(), cluster_why_not())
 class OneNode(unittest.TestCase):
+    # Guarantee: no-lost-write
     def test_posix_behaviour(self):
         with Local() as l:
             results = posix.run(l.mnt)
@@ -115,6 +116,7 @@ class OneNode(unittest.TestCase):
             assert os.stat(l.p("storage.cfg")).st_ino == number, "storaged finds the locks of a killed daemon by it"
             assert json.load(open(l.p(".vmlist")))["ids"]["100"]["node"] == "self"
 
+    # Guarantee: no-lost-write
     def test_kill_9_keeps_what_was_acknowledged(self):
         for sync in ("full", "log", "normal"):
             with Local(("--local", "--sync", sync)) as l:
@@ -128,6 +130,7 @@ class OneNode(unittest.TestCase):
                 for i in range(max(0, done - 50), done):
                     assert get(l.p(f"f{i % 50}")) == str(i)
 
+    # Guarantee: no-lost-write
     def test_total_size_is_enforced(self):
         with Local(("--local", "--max-size", "4")) as l:
             n = 0
@@ -154,6 +157,7 @@ class OneNode(unittest.TestCase):
             os.close(f)
             assert get(l.p("new")) == "a" * 5 + "c" * 990
 
+    # Guarantee: no-lost-write
     def test_failed_database_write_fails_that_write_only(self):
         with Local(env={"STORAGED_FAULTS": "clusterfs.db.commit=error:28@3"}) as l:
             put(l.p("a"), "1")  # create, then content: two commits
@@ -165,6 +169,7 @@ class OneNode(unittest.TestCase):
             l.start(env={})
             assert get(l.p("a")) == "1" and get(l.p("c")) == "3"
 
+    # Guarantee: no-lost-write
     def test_damaged_database_is_refused_then_recovered(self):
         with Local() as l:
             for i in range(300):
@@ -183,6 +188,7 @@ class OneNode(unittest.TestCase):
             assert all(get(l.p(f)) == "content " * 100 for f in rest)
             put(l.p("new"), "x")
 
+    # Guarantee: no-lost-write
     def test_torn_database_is_refused(self):
         with Local() as l:
             for i in range(100):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A cluster lock has one holder, whatever restarts or rejoins.
 
 Clients on three nodes take, renew, release and abandon locks (locks.py) while clusterfs is restarted, killed and cut off, the node

@@ -12,6 +12,7 @@ from tests.lib.base.harness import main
 
 
 class Members(ClusterCase):
+    # Guarantee: no-lost-write
     def test_one_daemon_of_three_is_no_quorum(self):
         """Corosync runs everywhere, but who writes must be among a majority of daemons."""
         c = self.c
@@ -44,6 +45,7 @@ class Members(ClusterCase):
         for n in c.nodes:
             assert [get(n.path(name)) for name in names] == names
 
+    # Guarantee: no-lost-write
     def test_frozen_daemon_does_not_stop_a_change_of_members(self):
         """n3 hangs, n2 is restarted: a new configuration that n3 never answers to."""
         c = self.c
@@ -63,6 +65,7 @@ class Members(ClusterCase):
         assert get(c[2].path("frozen")) == "while n3 hangs"
         self.tell(f"the others waited {waited:.1f} s")
 
+    # Guarantee: no-lost-write
     def test_frozen_corosync_costs_its_own_node_only(self):
         c = self.c
         put(c[0].path("before"), "1")
@@ -83,6 +86,7 @@ class Members(ClusterCase):
         assert not w.errors, set(w.errors)
         self.tell(f"longest write {w.longest:.2f} s")
 
+    # Guarantee: no-lost-write
     def test_start_beside_a_frozen_corosync_reads_and_comes_in_later(self):
         """Corosync stands still while clusterfs is started: it mounts, reads, refuses writes; then it comes in by itself."""
         c = self.c
@@ -100,6 +104,7 @@ class Members(ClusterCase):
             c[2].corosync.p.send_signal(signal.SIGCONT)
         self.whole()
 
+    # Guarantee: no-lost-write
     def test_killed_corosync_makes_its_node_read_only_until_it_is_back(self):
         c = self.c
         put(c[0].path("before"), "1")

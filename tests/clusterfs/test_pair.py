@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Two nodes beside a quorum device: one daemon continues without the other, and an outdated one never does."""
 import os
 import signal

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write, availability
 """Networks that fall apart: each minority, no majority anywhere, loss in one direction, flapping; three and five nodes.
 
 While the network is broken and healed clients on all nodes read and write. At the end every register was one (recorder.py),

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """storaged on clusterfs: what another node writes is acted upon without anybody asking."""
 import os
 import time

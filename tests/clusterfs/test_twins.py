@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """What was answered with yes is kept: random calls on clusterfs and on a plain directory (twins.py), and shells beside a full tree.
 
 COUNT_SCALE of 10000 calls are made on one node, and of 5000 in a cluster. TWINS_SEED=N chooses others.

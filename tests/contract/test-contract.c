@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: no-lost-write */
 /*
  * The contract suite: what the daemon relies on in every plugin, asked of a real worker over a real socket. The same
  * tests run for each plugin; what a plugin does not declare is skipped, and then must answer "not supported".

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A full storage or root file system: a clear error, no leftovers, and success once there is space again."""
 import os
 import struct

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer, availability
 """Work that outlives its lock: a node is stopped (SIGSTOP) just before it commits, another node takes the expired lock, and then the first one
 resumes. It must change nothing.
 """

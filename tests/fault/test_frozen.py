@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer, availability
 """Leases and tickets when a node freezes (SIGSTOP) at a step of an activation or a hand-over, for longer than its locks live.
 
 The counterpart of test_migrate.py, which kills there: a frozen node does not know that it was away. A third one tries to get the

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Whatever is lost at whichever step of `pvesm guest migrate`, one copy runs and one node holds the disk."""
 import contextlib
 import ctypes

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Nodes that fight for one volume, while storaged is killed under them.
 
 Each node's guest manager takes the volume whenever it can, increments a counter in it (read, then write: two at a time would

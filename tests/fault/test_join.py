@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """From one node to three, while the new node or a member is killed at every step of the create and of both joins."""
 import os
 import pathlib

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write, availability
 """kill -9 in the middle of everything: at each named step of each operation, of the worker and of storaged.
 
 The named steps are read from the sources, so a new one that no operation here passes fails the test `every_step_is_passed`.

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """storaged is killed and frozen at every kind of request between nodes, on the node that asks and on the one that is asked.
 
 n1 asks n2; a fault point of the kind (node.MOMENT.KIND, storaged/cluster/message.c) strikes one of them: before the request is

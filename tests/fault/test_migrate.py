@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Leases and migration tickets: three storaged on one cluster directory and one shared storage, killed at every step.
 
 Each node is a root of its own whose etc/pve is a link to the same directory. After each death: never two exclusive
@@ -24,6 +25,7 @@ def named_steps():
 
 
 class Leases(Nodes):
+    # Guarantee: one-writer
     def test_one_exclusive_holder(self):
         self.begin()
         self.must("n1", "activate")
@@ -61,6 +63,7 @@ class Leases(Nodes):
         self.assertEqual(self.records("leases"), [])
         self.refused(self.migrate("n1", "prepare", "own:100/vm-100-disk-0.raw", target="n2"), 400)
 
+    # Guarantee: one-writer
     def test_what_another_node_holds_is_not_changed(self):
         self.begin()
         self.must("n2", "activate")
@@ -107,6 +110,7 @@ class Leases(Nodes):
 
 
 class Migration(Nodes):
+    # Guarantee: one-writer
     def test_commit(self):
         self.begin("n1", "n2", "n3")
         self.must("n1", "activate")
@@ -129,6 +133,7 @@ class Migration(Nodes):
         self.refused(self.migrate("n1", "abort", target="n2"), 409)
         self.refused(self.ask("n1", "activate"), 409)
 
+    # Guarantee: one-writer
     def test_migrating_volume_is_not_changed(self):
         """A size that the target does not see when the guest goes on there would be its corruption."""
         self.begin("n1", "n2", "n3")
@@ -145,6 +150,7 @@ class Migration(Nodes):
         self.d = self.nodes["n2"]
         self.d.put(self.d.at("sh", "/resize"), volume=VOLUME, size="2M")
 
+    # Guarantee: one-writer
     def test_abort(self):
         self.begin()
         self.must("n1", "activate")
@@ -182,6 +188,7 @@ class Migration(Nodes):
                 json.dump(t, f)
             os.replace(self.tmp + "/ticket", path)
 
+    # Guarantee: one-writer
     def test_expired_migration_returns_to_the_source(self):
         self.begin()
         self.must("n1", "activate")
@@ -190,6 +197,7 @@ class Migration(Nodes):
         self.expire()
         self.assertEqual(self.settles(), {"n1": "exclusive"})
 
+    # Guarantee: one-writer
     def test_expired_migration_follows_the_guest(self):
         self.begin()
         self.must("n1", "activate")
@@ -236,6 +244,7 @@ class Migration(Nodes):
             self.assertEqual(self.holders("n2", v), {"n2": "exclusive"})
         self.refused(self.migrate("n1", "prepare", 999, target="n2"), 404)
 
+    # Guarantee: one-writer
     def test_a_container_with_all_its_disks(self):
         self.begin()
         os.makedirs(self.cluster + "/nodes/n1/lxc")
@@ -389,6 +398,7 @@ class Kill(Nodes):
                             break
                         Kill.PASSED.add(step)
 
+    # Guarantee: one-writer
     def test_zz_every_step_is_passed(self):
         self.assertEqual([s for s in named_steps() if s not in Kill.PASSED], [], "named steps that no story here passes")
 

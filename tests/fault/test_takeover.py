@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Leases on a storage that enforces them itself (plugins/example/access.c): it refuses whatever comes in the wrong order.
 
 So a hand-over that works here asks the plugin on the right node, in the right mode, at the right time; and a lease is
@@ -33,6 +34,7 @@ class Enforced(Nodes):
     def both(self, expected):
         self.assertEqual((self.lease(), self.access()), (expected, expected))
 
+    # Guarantee: one-writer
     def test_commit_in_order(self):
         self.begin("n1", "n2", "n3")
         self.must("n1", "activate")
@@ -47,6 +49,7 @@ class Enforced(Nodes):
         self.must("n2", "deactivate")
         self.both({})
 
+    # Guarantee: one-writer
     def test_abort_in_order(self):
         self.begin()
         self.must("n1", "activate")
@@ -83,12 +86,14 @@ class Enforced(Nodes):
     def take(self, node="n2", dead="n1"):
         return self.ask(node, "activate", force=1, **{"dead-node": dead})
 
+    # Guarantee: one-writer
     def test_the_dead_client_is_fenced_first(self):
         self.dead_holder()
         self.assertEqual(self.take().status, 200)
         self.both({"n2": "exclusive"})
         self.assertIn("node 'n1' was fenced", self.nodes["n2"].log)
 
+    # Guarantee: one-writer
     def test_a_client_that_came_back_is_not_fenced(self):
         self.dead_holder()
         with open(self.access_file("n1"), "w", encoding="ascii") as f:
@@ -108,6 +113,7 @@ class Enforced(Nodes):
         self.assertEqual(self.take(dead="n3").status, 200)
         self.both({"n2": "exclusive"})
 
+    # Guarantee: one-writer
     def test_both_holders_of_a_hand_over_are_fenced(self):
         self.begin("n1", "n2", "n3")
         self.must("n1", "activate")
@@ -121,6 +127,7 @@ class Enforced(Nodes):
         self.assertEqual(self.settles(), {"n3": "exclusive"})
         self.both({"n3": "exclusive"})
 
+    # Guarantee: one-writer
     def test_killed_between_fencing_and_taking(self):
         self.dead_holder()
         self.nodes["n2"].stop()
@@ -131,6 +138,7 @@ class Enforced(Nodes):
         self.assertEqual(self.take().status, 200)
         self.both({"n2": "exclusive"})
 
+    # Guarantee: one-writer
     def test_refused_activation_keeps_the_lease(self):
         self.dead_holder()
         before = self.record()
@@ -140,6 +148,7 @@ class Enforced(Nodes):
         self.assertEqual(self.record(), before)
         self.refused(self.ask("n2", "activate"), 409)
 
+    # Guarantee: one-writer
     def test_without_a_cluster_dead_node_is_required(self):
         self.dead_holder()
         self.refused(self.ask("n2", "activate", force=1), 400, "dead-node")

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* What pvesm reads of an answer without building a tree: the list of volumes, the output of --once. */
 #include <errno.h>
 #include <stdint.h>

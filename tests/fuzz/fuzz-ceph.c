@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* Ceph's replies and monitor addresses; the first byte selects the parser. */
 #include <assert.h>
 #include <stdint.h>

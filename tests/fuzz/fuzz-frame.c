@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /*
  * Frames of a broken peer: a sequence of packets, each prefixed with a 16-bit length, goes through one assembler. Its
  * output must be complete and no longer than its input.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* An HTTP response of another node, in chunks whose size is given by the first byte. */
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /*
  * Arbitrary bytes from a client; the first byte selects the parser. Accepted input has no control characters in checked
  * values and no duplicate names, and its path matches an existing route.

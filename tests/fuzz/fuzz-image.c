@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /*
  * Image headers from anywhere: qcow2, its snapshot table, vmdk. What was read must keep its promises: names end within
  * their room, sizes are below 2^63, and no read was larger than the format's bounds allow.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /*
  * Arbitrary bytes as JSON, and as a string to be written as JSON. Accepted input must survive a round trip, and the
  * writer must always produce valid JSON.

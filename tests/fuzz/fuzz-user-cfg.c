@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* Fuzzes user.cfg. Rewriting the file changes nobody's rights, and no token has more rights than its user. */
 #include <assert.h>
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* A volume name from any bytes: the first byte picks the naming scheme. What parses is safe to build a path of. */
 #include <assert.h>
 #include <errno.h>

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A linked clone with snapshots under Debian's AppArmor profiles: it starts, is exported, merges, migrates and fails over.
 
 The tests are one story, and run in the order of their names."""

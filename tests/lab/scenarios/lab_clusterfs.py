@@ -146,6 +146,7 @@ class Clusterfs(LabCase):
             self.wait_active("nas", n)
         self.tell("after", "the same on all nodes: accepted, active on all")
 
+    # Guarantee: no-lost-write
     def test_a_node_cut_off_refuses_at_once_and_loses_nothing(self):
         self.must(3, "pvesm alloc shelf 100 vm-100-disk-0.raw 4M && pvesm activate shelf:100/vm-100-disk-0.raw")
         writer = Writer(self.lab, 3, self.must(3, "pvesm path shelf:100/vm-100-disk-0.raw"))
@@ -181,6 +182,7 @@ class Clusterfs(LabCase):
         self.must(3, "pvesm deactivate shelf:100/vm-100-disk-0.raw")
         self.assertIn("story/meanwhile", self.wait_same_trees())
 
+    # Guarantee: no-lost-write
     def test_what_was_changed_alone_is_kept_and_told(self):
         self.must(1, "echo common > /etc/pve/story/file")
         wait_until(lambda: self.on(3, "cat /etc/pve/story/file")[1] == "common", "node 3 has the file", 30, 0.05)
@@ -215,6 +217,7 @@ class Clusterfs(LabCase):
         """As systemd does when it has ended (Restart=on-failure)."""
         self.must(n, "setsid /build/clusterfs >> /run/clusterfs.log 2>&1 < /dev/null", timeout=60)
 
+    # Guarantee: no-lost-write
     def test_killed_and_frozen_daemons_are_got_over(self):
         self.must(2, "kill -STOP $(pidof clusterfs)")
         self.addCleanup(self.on, 2, "kill -CONT $(pidof clusterfs)")

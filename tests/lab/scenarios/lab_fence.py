@@ -23,6 +23,7 @@ class Sanlock(FenceWords, LabCase):
         self.create_group("sanlock")
         self.assertIn("SANLOCK_NO_WATCHDOG", self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
 
+    # Guarantee: upgrades
     def test_2_node_that_cannot_register_is_not_locked_out(self):
         shutil.copytree(first_release(), f"{self.lab.share}/old", ignore=shutil.ignore_patterns("obj", "*.a", "tests"), dirs_exist_ok=True)
         self.must(2, "f=/run/storaged.pid; kill $(cat $f); pidwait -F $f; "
@@ -34,6 +35,7 @@ class Sanlock(FenceWords, LabCase):
         self.assertFalse(self.is_reserved())
         self.must(1, "pvesm unfence n3 --force", timeout=120)
 
+    # Guarantee: one-writer
     def test_3_node_outside_the_cluster_is_fenced_while_it_writes(self):
         volume, oracle, _ = self.start_writer(3, 103)
         _, _, bystander = self.start_writer(2, 102)
@@ -45,6 +47,7 @@ class Sanlock(FenceWords, LabCase):
         self.assertEqual([self.writable_paths(n) for n in ALL], [4, 4, 0])
         self.assertEqual(finds(bystander.end()), {})
 
+    # Guarantee: one-writer
     def test_4_new_sessions_get_the_key_only_on_nodes_that_stay(self):
         for n in (3, 2):
             self.must(n, "iscsiadm -m node -p 10.77.2.201 -u && iscsiadm -m node -p 10.77.2.201 -l", timeout=120)
@@ -52,6 +55,7 @@ class Sanlock(FenceWords, LabCase):
         wait_until(lambda: self.writable_paths(2) == 4, "n2 registers its new path", 120, 1)
         self.assertEqual(self.writable_paths(3), 0)
 
+    # Guarantee: one-writer
     def test_5_unfence(self):
         self.refused(1, "pvesm unfence n3", "has not reported a reboot")
         self.fault("power-cut", 3)
@@ -63,6 +67,7 @@ class Dlm(FenceWords, LabCase):
     KIND = "fd"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
 
+    # Guarantee: one-writer
     def test_1_kernel_nfs_server(self):
         def writers(storage):
             return [n for n in (2, 3) if self.on(n, f"dd if=/dev/zero of=/mnt/pve/{storage}/n{n} bs=4096 count=1 oflag=direct conv=notrunc")[0] == 0]
@@ -95,6 +100,7 @@ class Dlm(FenceWords, LabCase):
         self.must(3, "mount -t nfs4 10.77.2.1:/sub /media && touch /media/file && umount /media", timeout=120)
         self.refused(1, "/etc/storaged/export-hooks/default check-export n3 10.77.2.3 /srv/a/sub", "as client 10.77.0.0/16 of /srv/a")
 
+    # Guarantee: one-writer
     def test_1_parent_with_crossmnt_and_read_only_export(self):
         def can_write():
             return self.on(3, "dd if=/dev/zero of=/mnt/vm/file bs=4096 count=1 oflag=direct conv=notrunc")[0] == 0
@@ -126,6 +132,7 @@ class Dlm(FenceWords, LabCase):
         self.assertNotEqual(finds(writer.end()), {})
         self.must(1, "pvesm unfence n3 --force", timeout=120)
 
+    # Guarantee: one-writer
     def test_4_lost_node_is_fenced_and_reset(self):
         for n in ALL:
             self.must(n, "modprobe softdog nowayout=0")
@@ -160,6 +167,7 @@ class DlmIsTold(FenceWords, LabCase):
     def is_awaited(self):
         return "\nfence 3 " in self.must(1, "dlm_tool status")
 
+    # Guarantee: one-writer
     def test_1_node_that_is_fenced_first_and_goes_down_afterwards(self):
         for n in ALL:
             self.must(n, DLM, timeout=120)
@@ -173,6 +181,7 @@ class DlmIsTold(FenceWords, LabCase):
         self.assertFalse(self.is_awaited())
         self.boot_and_unfence()
 
+    # Guarantee: one-writer
     def test_2_node_that_is_removed_while_it_runs(self):
         self.must(1, "pvesm set ibm --nodes n1,n2", timeout=120)
         self.must(3, "vgchange --lock-stop; lvmlockctl --stop-lockspaces", timeout=120)

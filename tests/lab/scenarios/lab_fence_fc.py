@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """pvesm fence on the Fibre Channel array: the node's writes fail, also over paths that come back, and the other's go on.
 
 These machines have no IP network, so they share the cluster directory as a plain one, and each sees the other as offline.

@@ -48,6 +48,7 @@ class Luns(HaWords, LabCase):
         cluster.start_storaged(self.lab, 2)
         wait_until(lambda: self.finding("STORAGE_CANNOT_FENCE") is None, "n2 can register again", 180, 2)
 
+    # Guarantee: one-writer
     def test_2_a_reservation_that_has_gone_is_restored(self):
         self.must(1, "pvesm fence n3", timeout=240)
         self.clear_lun()
@@ -62,6 +63,7 @@ class Luns(HaWords, LabCase):
         wait_until(lambda: key in self.must(1, "cat /etc/pve/priv/storaged/fencing/state.json"), "the record expects the key of n3", 120, 2)
         self.assertEqual([(row["fenced"], "restored" in row) for row in self.fencing()["n2"]["storages"]], [(1, False)])
 
+    # Guarantee: one-writer
     def test_4_a_retired_storage_and_an_unmapped_path_do_not_hold_up_unfence(self):
         self.must(1, r"printf '\nlvm: old\n\tvgname old\n\tshared 1\n\tdisable\n' >> /etc/pve/storage.cfg")
         wait_until(lambda: "old" in str(self.fencing()["n2"]["storages"]), "the fence tries the new storage", 120, 2)
@@ -72,6 +74,7 @@ class Luns(HaWords, LabCase):
         self.must(1, "pvesm unfence n2 --force && pvesm remove old", timeout=240)
         self.assertEqual((self.writable_paths(2), self.is_reserved()), (4, False))
 
+    # Guarantee: one-writer
     def test_5_a_second_head_is_noticed(self):
         san.second_head(self.lab, 1, *ALL)
         for n in ALL:
@@ -82,6 +85,7 @@ class Luns(HaWords, LabCase):
         for n in ALL:  # now both heads have the same keys
             self.assertIn("don't share their reservations", self.finding("STORAGE_CANNOT_FENCE", n))
 
+    # Guarantee: one-writer
     def test_6_with_a_foreign_key_all_nodes_rely_on_the_watchdog(self):
         def listing_nodes():
             return self.on(1, "grep -l '\"ibm\"' /etc/pve/priv/storaged/ha/nodes/*")[1].count("/nodes/")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """The type glusterfs against two servers. The volume vm is on both, solo only on the first."""
 from tests.lab.labkit import cluster
 from tests.lab.labkit.filer import Gluster

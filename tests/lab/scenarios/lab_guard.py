@@ -71,6 +71,7 @@ class Guard(LabCase):
         self.assertTrue(self.stays_up(W + 3))
         self.must(1, "systemctl start storaged-guard")
 
+    # Guarantee: one-writer
     def test_5_crash_loop_does_not_delay_the_reset(self):
         self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
         self.must(1, "systemd-run sh -c 'while sleep 2; do pkill -KILL -x storaged-guard; done'")

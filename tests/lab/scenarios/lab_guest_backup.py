@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies, availability
 """A libvirt guest that writes numbers (tests/lab/ledger.S) is lost and restored three times: from thin LVM to NFS, to RBD, and back.
 Then it is cloned."""
 import json

@@ -42,6 +42,7 @@ class Sanlock(HaWords, LabCase):
         self.assertGreater(min(c.longest_silence for c in copies), SPLIT_S - 15)
         self.tell("after", f"nobody was reset; the guests continued after a pause of {copies[0].longest_silence:.0f} s")
 
+    # Guarantee: one-writer
     def test_3_power_cut(self):
         self.must(1, f"pvesm add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=4.2 --content images", timeout=240)
         self.add_guest("filer")
@@ -49,6 +50,7 @@ class Sanlock(HaWords, LabCase):
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.bring_back(3)
 
+    # Guarantee: one-writer
     def test_4_cable(self):
         self.fail_over(3, lambda: self.fault("split", "1,2", "3"))
         self.assertFalse(self.lab.is_running("node3"))
@@ -77,6 +79,7 @@ class Dlm(HaWords, LabCase):
             self.add_guest(storage)
         self.place(3)
 
+    # Guarantee: one-writer
     def test_2_power_cut(self):
         # As an LVM command does that waits in DLM: it has the group's local lock until the node is fenced.
         self.must(2, "setsid flock /run/lock/lvm/V_ibm sh -c 'until pvesm fencing list | grep -q \"^n3 *fenced\"; do sleep 2; done' "
@@ -84,6 +87,7 @@ class Dlm(HaWords, LabCase):
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.bring_back(3)
 
+    # Guarantee: one-writer
     def test_3_cable(self):
         """The node relies on its watchdog only while its storages are too slow to confirm that they can fence."""
         def would_only_pause():
@@ -104,6 +108,7 @@ class Dlm(HaWords, LabCase):
         self.fault("power-cut", 3)
         self.bring_back(3)
 
+    # Guarantee: one-writer
     def test_5_stopped_guard(self):
         self.fail_over(3, lambda: self.must(3, "kill -STOP $(cat /run/storaged-guard.pid)"))
         self.bring_back(3)
@@ -149,6 +154,7 @@ class Libvirt(HaWords, LabCase):
         self.wait_writers(time.monotonic(), lambda on: on == "n3")
         wait_until(lambda: "(n3, started)" in self.must(1, "pvesm ha status"), "the migration has ended", 180, 2)
 
+    # Guarantee: one-writer
     def test_2_power_cut(self):
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.boot(3)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """Incremental backups to NFS of one guest with disks on raw LVM, thin LVM, RBD and NFS, under Debian's AppArmor profiles.
 
 The test writes through the guest's QEMU, and keeps what each disk must have. The tests are one story, and run in the order of their names."""

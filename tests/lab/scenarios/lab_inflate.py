@@ -76,6 +76,7 @@ class InflateCase(ThinCase):
 
 
 class OneNode(InflateCase):
+    # Guarantee: no-lost-write
     def test_under_a_guest_that_writes(self):
         guest = self.filler(100, 200, size=f"{SIZE}M")
         guest.start(1)
@@ -111,6 +112,7 @@ class OneNode(InflateCase):
         self.run_on(1, f"pvesm inflate {guest.volume}")
         guest.finish()
 
+    # Guarantee: no-lost-write
     def test_a_kill_after_each_command(self):
         """Each attempt gets one LVM command further. The worker dies, or the daemon does while it holds no lock."""
         volume = self.disk(102, ["first"])
@@ -264,6 +266,7 @@ class Cluster(InflateCase):
         self.assertEqual(guest.pauses(), 0)
         guest.finish()
 
+    # Guarantee: no-lost-write
     def test_the_next_holder_finishes_after_a_power_cut(self):
         volume = self.alloc(3, 101, f"{SIZE}M")
         self.run_on(3, f"pvesm activate {volume}; qemu-io -c 'write -P 7 0 4M' $(pvesm path {volume}); pvesm snapshot add {volume} first;"

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability, upgrades
 """The packages on nodes that boot systemd. The commands are taken from the README and from the manual's pages on installing."""
 import json
 import os
@@ -63,6 +64,7 @@ class InstallCase(LabCase):
 
 
 class OneNode(InstallCase):
+    # Guarantee: no-lost-write
     def test_from_installation_to_removal(self):
         self.steps(self.first_commands, self.volumes_under_the_limits_of_the_unit, self.restart_and_crash, self.power_cut,
                    self.plugin_from_a_signed_repository, self.upgrade_under_a_writer, self.removal)

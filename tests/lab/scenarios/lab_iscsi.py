@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write, other-protections
 """The type iscsi against tgt and LIO. The nodes begin without sessions."""
 import json
 import os

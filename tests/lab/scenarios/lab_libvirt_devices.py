@@ -29,6 +29,7 @@ class Pools(Domains):
     UP = ("--nodes", "2", "--luns", "2", "--size", "1024", "--lock", "none", "--cluster", "--storaged")
     LOCKING = "none"
 
+    # Guarantee: one-writer
     def test_a_volume_of_libvirts_pool_starts_and_migrates(self):
         disk = "<disk type='volume'><driver type='raw' cache='none'/><source pool='vms' volume='vm-920-disk-0'/><target dev='vda'/></disk>"
         self.run_on(1, "pvesm alloc ibm 920 vm-920-disk-0 16M --format raw")

@@ -101,6 +101,7 @@ class Luns(LabCase):
         row = self.row(wwid, "--fresh", n=2)
         self.assertEqual((row["content"], row["signature"]), ("partitions", "dos"))
 
+    # Guarantee: availability
     def test_a_path_that_fails_is_in_the_api_within_a_second(self):
         """From the kernel's event to the answer, measured in the node by one clock."""
         _, wwid = self.new_lun()
@@ -128,6 +129,7 @@ while usable() != 4:
         self.tell("during", f"path {dev} failed; in the API after {float(out) * 1000:.0f} ms")
         self.assertLess(float(out), yard.allows(10))  # promised: 1 s; the machine is shared
 
+    # Guarantee: availability
     def test_a_pulled_cable_is_seen_on_that_node_only(self):
         _, wwid = self.new_lun()
         self.fault("path-down", 1, net.FABRIC_A)
@@ -155,6 +157,7 @@ while usable() != 4:
             self.assertEqual(self.must(n, f"blockdev --getsize64 {san.device(number)}"), str(128 << 20))
         self.assertEqual(self.row(wwid)["state"], "ok")
 
+    # Guarantee: true-copies
     def test_a_path_that_is_down_in_a_resize_returns_later(self):
         number, wwid = self.new_lun(64)
         self.fault("lun-resize", number, 128)
@@ -168,6 +171,7 @@ while usable() != 4:
         wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 4, "the paths to be back", 90)
         self.assertEqual(self.row(wwid, "--fresh")["state"], "ok")
 
+    # Guarantee: true-copies
     def test_resize_with_a_path_that_is_late_changes_nothing(self):
         number, wwid = self.new_lun(64)
         self.addCleanup(san.late_port_ends, self.lab, 2)
@@ -339,6 +343,7 @@ while usable() != 4:
             self.remake_map(wwid)
             wait_until(lambda: self.on(1, f"test -b {lun}-part1")[0] == 0, f"the partition, with {allowed} allowed", 60, 0.5)
 
+    # Guarantee: other-protections
     def test_a_default_of_fail_does_not_reach_an_allowed_lun(self):
         """multipathd's built-in entry for this array overrules the default, and queues forever. Another array's section does not count."""
         _, wwid = self.new_lun(model=("IBM", "2145"))
@@ -382,6 +387,7 @@ while usable() != 4:
         for n in NODES:
             self.assertIn(f"/dev/mapper/{wwid}", self.must(n, "pvs --noheadings -o pv_name -S vg_name=fresh"))
 
+    # Guarantee: other-protections
     def test_handover_to_proxmox_ve_keeps_each_setting(self):
         first, second = self.new_lun()[1], self.new_lun()[1]
         files = f"{MODULE} /etc/multipath/conf.d/pve-aliases.conf /etc/multipath/conf.d/previous-storaged.conf"
@@ -427,6 +433,7 @@ while usable() != 4:
 
     # --- removal
 
+    # Guarantee: no-lost-write
     def test_a_node_that_lacks_a_lun_starts_a_guest_and_rolls_no_disk_back(self):
         number, wwid = self.new_lun()
         luns = f"{san.device(self.new_lun()[0])} {san.device(number)}"
@@ -442,6 +449,7 @@ while usable() != 4:
         self.assertIn("is missing on this node", self.on(1, "pvesm guest snapshot rollback 100 monday 2>&1", timeout=120)[1])
         self.must(1, f"qemu-io -r -c 'read -P 7 0 4k' $(pvesm path {first}) && pvesm activate {second} && pvesm deactivate {second}", timeout=120)
 
+    # Guarantee: no-lost-write
     def test_a_node_that_lacks_a_lun_does_not_mark_it_missing(self):
         number, wwid = self.new_lun()
         luns = f"{san.device(self.new_lun()[0])} {san.device(number)}"
@@ -456,6 +464,7 @@ while usable() != 4:
             self.must(n, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=120)
         self.must(1, f"multipathd add map {wwid} && udevadm settle && pvesm free {near}", timeout=120)
 
+    # Guarantee: true-copies
     def test_removal_refuses_what_is_in_use_and_takes_nothing(self):
         number, wwid = self.new_lun()
         device = san.device(number)
@@ -490,6 +499,7 @@ while usable() != 4:
         self.must(2, "multipathd")
         wait_until(lambda: {n["n_active"] for n in self.row(wwid)["nodes"].values()} == {4}, "multipathd of node 2", 60)
 
+    # Guarantee: true-copies
     def test_removal_refuses_while_a_guest_writes_to_a_path(self):
         """QEMU does not open a disk exclusively, and the kernel shows no holder for it."""
         _, wwid = self.new_lun()
@@ -587,6 +597,7 @@ while usable() != 4:
 
     # --- another LUN behind the same number
 
+    # Guarantee: no-lost-write
     def test_a_reused_number_is_noticed_before_use(self):
         number, wwid = self.new_lun()
         other = number + 500
@@ -606,6 +617,7 @@ while usable() != 4:
         self.fault("lun-remove", number)
         self.must(1, f"pvesm lun remove {san.wwid(other)}", timeout=180)
 
+    # Guarantee: no-lost-write
     def test_the_old_map_of_a_reused_number_goes_once_it_is_closed(self):
         """On node 1 it is open when it loses its last path, and a read waits in a queue that multipathd believes is off. On node 2 it is in use."""
         number, wwid = self.new_lun()

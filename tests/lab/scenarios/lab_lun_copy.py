@@ -140,6 +140,7 @@ class CopyCase(SnapshotCase):
 
 
 class Restore(CopyCase):
+    # Guarantee: true-copies
     def test_a_running_guest_comes_back_with_the_numbers_that_it_had(self):
         guest = self.guest(Blockdev)
         states = {}
@@ -261,6 +262,7 @@ class Restore(CopyCase):
             self.refused(1, f"pvesm lun-copy restore {options}", words)
         self.assertEqual((self.lv_sizes(), self.devices()), (sizes, ""))
 
+    # Guarantee: true-copies
     def test_a_copy_that_changes_or_goes_away_leaves_nothing(self):
         volume = self.disk(304, ["first"])
         self.run_on(1, f"pvesm activate {volume}; dmsetup table {WWID} > /run/table")

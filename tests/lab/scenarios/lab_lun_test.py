@@ -132,6 +132,7 @@ class Arrays(HaWords, ThinCase):
         self.must(3, f"sg_persist -n -o --register --param-rk=0x123abc {path}")
         self.assert_as_found()
 
+    # Guarantee: one-writer
     def test_02_tgt_is_weak(self):
         surroundings = "cat /etc/multipath.conf; ls -R /etc/multipath /etc/pve/priv/storaged/fencing 2>&1; iscsiadm -m session"
         before = self.must(1, surroundings)
@@ -288,6 +289,7 @@ class Arrays(HaWords, ThinCase):
         self.must(3, "cmp -n $((64 << 20)) /run/lio-disk /dev/zero")
         self.assertIsNone(self.journal(LIO))
 
+    # Guarantee: one-writer
     def test_09_lio_is_sound(self):
         """The target runs on n3, which therefore takes no part."""
         self.must(3, "mkdir -p /etc/target/pr /var/target/pr")
@@ -329,6 +331,7 @@ class Arrays(HaWords, ThinCase):
         for n in ALL:
             san.wait_paths(self.lab, n, 4)
 
+    # Guarantee: one-writer
     def test_10_two_disks_with_one_identity_are_unsafe(self):
         san.late_port(self.lab, 2, 1)
         try:
@@ -375,6 +378,7 @@ class Arrays(HaWords, ThinCase):
         self.assertGreater(self.device_size(1, guest.volume), before)
         self.tell("after", f"the disk grew {self.extensions(1, guest)}, and has all {guest.last} numbers")
 
+    # Guarantee: one-writer
     def test_12_two_heads_cannot_fence(self):
         """Only the spare LUN has the second head, so the dry run of a fence alone would pass on the storage's LUN."""
         def relying_nodes():

@@ -171,6 +171,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.on_each(lambda n: [self.free(n, v) for v in made[n - 1]])
         self.assertEqual(self.rows(1), {})
 
+    # Guarantee: one-writer
     def test_2_z_lvm_by_hand_on_another_node(self):
         """Two writers that have no lock of storaged's in common: only LVM's own stands between them."""
         count = min(max(scaled(50), 10), 25)
@@ -186,6 +187,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.must(2, "lvremove -qq -y ibm", timeout=300)
         self.tell("during", f"{count} allocs on node 1 beside {count} lvcreate by hand on node 2: all {len(names)} volumes are there")
 
+    # Guarantee: one-writer
     def test_3_a_second_node_is_refused_and_told_who_has_it(self):
         with self.global_lock(3, asks=1):  # commands that name their group take none but its own lock
             self.a_second_node_is_refused()
@@ -206,6 +208,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.refused(2, f"pvesm free {volume} --node n2", "n1")  # without --node, the command runs on n1
         self.assertIn("n1", self.must(3, f"pvesm holders {volume}"))
 
+    # Guarantee: true-copies
     def test_4_stale_devices_on_other_nodes_are_removed(self):
         volume = self.alloc(1, 102)
         name = volume.split(":")[1]
@@ -239,14 +242,17 @@ class Lvm(LvmWords, Moves, LabCase):
         self.assertEqual(volume.split(":")[1], name)
         self.free(2, volume)
 
+    # Guarantee: one-writer
     def test_5_two_nodes_fight_for_one_volume(self):
         volume = self.alloc(1, 104)
         self.addCleanup(self.free, 1, volume)
         self.fight(volume, scaled(200))
 
+    # Guarantee: no-lost-write
     def test_5_z_a_guest_moves_back_and_forth(self):
         self.back_and_forth()
 
+    # Guarantee: one-writer
     def test_6_a_holder_without_power_loses_its_volume(self):
         cluster.restart_storaged(self.lab, 1, "--gone-after 10")
         volume = self.alloc(1, 105, "16M")
@@ -270,6 +276,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.must(3, f"pvesm deactivate {volume}")
         self.free(3, volume)
 
+    # Guarantee: one-writer
     def test_6_b_a_node_dies_in_a_removal_and_boots_with_the_guard(self):
         number, wwid = 3, san.wwid(3)
         self.guests_have_lvm()
@@ -320,9 +327,11 @@ class Lvm(LvmWords, Moves, LabCase):
             self.must(1, f"vgcreate -q {vg} {disk} {guests} && lvcreate -qy -an -Zn -Wn -L 4M -n data {vg} {guests}")
         self.must(1, f"pvesm deactivate {volume}")
 
+    # Guarantee: one-writer
     def test_7_a_killed_lvmlockd_adopts_its_locks(self):
         self.kill_lockd_and_adopt("lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.1; done")
 
+    # Guarantee: one-writer
     def test_7_all_paths_are_lost_and_another_node_takes_over(self):
         volume, oracle, writer, boot = self.write_and_lose(108)
         name = volume.split(":")[1]

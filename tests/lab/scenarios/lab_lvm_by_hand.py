@@ -37,6 +37,7 @@ class ByHand(ThinCase):
         wait_until(lambda: self.on(1, "pvesm alloc ibm 399 vm-399-disk-0 4M --format raw")[0] == 0, "allocations work again", PATIENCE, 2)
         self.run_on(1, "pvesm free ibm:vm-399-disk-0")
 
+    # Guarantee: one-writer
     def test_a_volume_that_is_being_moved_is_activated_only_on_that_node(self):
         volume = self.raw_volume_on_lun_2(301)
         self.addCleanup(self.free, 1, volume)
@@ -52,6 +53,7 @@ class ByHand(ThinCase):
     def state(self, name):
         return json.loads(self.run_on(2, f"/share/node/guest qmp {name} query-status"))["status"]
 
+    # Guarantee: no-lost-write
     def test_a_guest_that_pvmove_has_missed_is_paused_and_keeps_its_writes(self):
         volume = self.raw_volume_on_lun_2(302)
         self.start_guest("missed", volume, "raw")
@@ -102,6 +104,7 @@ class ByHand(ThinCase):
         self.run_on(1, f"pvesm activate {volume}; qemu-io -f raw -t none -c 'read -P 8 0 1M' /dev/ibm/vm-308-disk-0; pvesm deactivate {volume}")
         self.free(1, volume)
 
+    # Guarantee: no-lost-write
     def test_a_restore_that_takes_growth_back_stops_all_growth_until_it_is_undone(self):
         volume, other = self.alloc(1, 303, "1G"), self.filler(304, 48, burst=4)
         self.run_on(1, "vgcfgbackup -qf /share/before ibm")

@@ -37,9 +37,11 @@ class Cleanup(ThinCase):
     def wait_resumed(self, device):
         wait_until(lambda: self.sh(f"dmsetup info -c --noheadings -o suspended {device}") == "Active", f"{device} is resumed", PATIENCE, 1)
 
+    # Guarantee: one-writer
     def test_a_group_of_plain_vgcreate_is_shared_from_the_first_node(self):
         self.assertRegex(self.sh("pvesm show ibm"), r"shared: +1")
 
+    # Guarantee: one-writer
     def test_a_group_of_plain_vgcreate_turns_on_recheck_wwid(self):
         wait_until(lambda: 'recheck_wwid "yes"' in self.on(1, "multipathd show config local")[1], "multipathd has it", PATIENCE, 1)
 
@@ -48,6 +50,7 @@ class Cleanup(ThinCase):
         self.sh("pvesm add lvm own --vgname ibm --nodes $(hostname) --disable 1")
         self.assertNotRegex(self.sh("pvesm show own"), r"shared: +1")
 
+    # Guarantee: availability
     def test_a_device_that_was_suspended_before_the_commit_keeps_its_size(self):
         volume, device = self.active_volume(100)
         self.sh(f"dmsetup table {device} | sed 's/^0 16384 /0 32768 /' | dmsetup load {device}; dmsetup suspend {device}")
@@ -55,6 +58,7 @@ class Cleanup(ThinCase):
         self.wait_resumed(device)
         self.assertEqual(self.device_size(1, volume), 8 * MIB)
 
+    # Guarantee: availability
     def test_a_suspended_device_is_reported_and_resumed_when_a_leftover_mark_goes(self):
         _, device = self.active_volume(101)
         self.sh(f"dmsetup suspend {device}")

@@ -40,12 +40,15 @@ class Contract(unittest.TestCase):
     def test_contract_on_a_volume_group(self):
         self.contract("lvm", "a volume group")
 
+    # Guarantee: true-copies
     def test_volumes_with_similar_names_are_left_alone(self):
         self.assertIn("      thin_names: ok\n", self.kernel("names thin_names"))
 
+    # Guarantee: no-lost-write
     def test_the_chain_changes_under_a_running_guest(self):
         self.assertIn("      live: ok\n", self.kernel("live"))
 
+    # Guarantee: access
     def test_no_image_leads_out_of_its_volume(self):
         self.assertIn("      headers: ok\n", self.kernel("headers"))
 
@@ -54,6 +57,7 @@ class Contract(unittest.TestCase):
         for story in names.split():
             self.assertIn(f"      {story}: ok\n", told)
 
+    # Guarantee: one-writer
     def test_lvm_of_the_host(self):
         self.stories("guard hints")
 
@@ -63,6 +67,7 @@ class Contract(unittest.TestCase):
     def test_lock_of_the_group(self):
         self.stories("locks")
 
+    # Guarantee: one-writer
     def test_lost_storage(self):
         self.stories("lost")
 
@@ -72,6 +77,7 @@ class Contract(unittest.TestCase):
     def test_resize(self):
         self.stories("resize")
 
+    # Guarantee: true-copies, availability
     def test_thin_volumes(self):
         self.stories("thin")
 

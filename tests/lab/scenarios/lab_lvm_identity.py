@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A SAN that a site already has: groups made by hand and without locks, running guests, the array's snapshots, partitions.
 
 The tests are in the order of their names, on one lab and one volume group.

@@ -42,6 +42,7 @@ class Leases(FenceWords, LabCase):
         self.must(2, "vgchange -ay ibm && lvchange -ay ibm/vm-100-disk-0 && test ! -e /dev/ibm/vm-100-disk-0", timeout=120)
         self.must(2, "lvchange -ay -K ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
 
+    # Guarantee: one-writer
     def test_2_a_storage_that_is_local_by_mistake_gives_no_second_holder(self):
         volume = self.alloc(1, 150)
 
@@ -130,6 +131,7 @@ class Leases(FenceWords, LabCase):
         for n in 1, 2:
             cluster.restart_storaged(self.lab, n)
 
+    # Guarantee: one-writer
     def test_3_the_write_of_a_killed_worker_holds_the_others_back_until_it_ends(self):
         self.hold_a_write(101)
         self.must(3, "kill -9 $(cat /run/storaged.pid) && { kill -9 $(pidof storaged-worker); true; }")  # idle ones end by themselves
@@ -168,6 +170,7 @@ class Leases(FenceWords, LabCase):
         wait_until(lambda: self.on(1, "test -e /run/active")[0] == 0, "the volume is active", 120, 0.5)
         self.must(1, f"pvesm deactivate {volume} && pvesm free {volume} && pvesm set ibm --thin 0", timeout=240)
 
+    # Guarantee: one-writer
     def test_5_a_frozen_node_holds_them_back_until_it_is_fenced(self):
         before = self.volumes()
         self.hold_a_write(103)

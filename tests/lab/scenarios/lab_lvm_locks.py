@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A shared volume group on a four-path LUN: an exclusive lock keeps other nodes out until its holder loses power.
 
 With DLM over Corosync, and with sanlock, whose leases are on the LUN itself.

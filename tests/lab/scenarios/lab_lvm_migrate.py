@@ -147,6 +147,7 @@ class Dlm(Deaths):
     KIND, LOCKING = "lm", "dlm"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "dlm", "--storaged")
 
+    # Guarantee: one-writer
     def test_a_node_dies_on_the_way(self):
         self.nodes_die_on_the_way()
 
@@ -154,9 +155,11 @@ class Dlm(Deaths):
         rows = json.loads(self.on(n, "pvesm doctor --output-format json", timeout=120)[1])
         return [row["summary"] for row in rows if row["code"] == "DLM_STOPPED"]
 
+    # Guarantee: one-writer
     def test_a_guest_moves_and_nodes_die(self):
         self.moves_and_deaths()
 
+    # Guarantee: availability
     def test_b_stalled_locks_are_reported(self):
         """A node alone, and one that has come back without having been fenced: LVM waits for ever, and the doctor says for what."""
         self.assertEqual([self.stopped(n) for n in (1, 2, 3)], [[], [], []])
@@ -180,9 +183,11 @@ class Sanlock(Deaths):
     KIND, LOCKING = "ln", "sanlock"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "sanlock", "--storaged")
 
+    # Guarantee: one-writer
     def test_with_sanlock_a_node_dies_on_the_way(self):
         self.nodes_die_on_the_way()
 
+    # Guarantee: one-writer
     def test_with_sanlock_a_guest_moves_and_nodes_die(self):
         self.moves_and_deaths()
 

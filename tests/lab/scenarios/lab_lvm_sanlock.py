@@ -68,6 +68,7 @@ class Sanlock(LvmWords, LabCase):
         for n in BOTH:
             wait_until(lambda n=n: "ibm" in self.must(n, "pvesm status"), f"storage on node {n}", 30, 0.2)
 
+    # Guarantee: one-writer
     def test_2_one_holder_until_it_is_handed_over(self):
         made = sorted(sum(self.on_each(lambda n: [self.alloc(n, 100, "4M") for _ in range(2)], BOTH), []))
         self.assertEqual(made, [f"ibm:vm-100-disk-{i}" for i in range(4)])
@@ -91,11 +92,13 @@ class Sanlock(LvmWords, LabCase):
         for volume in made:
             self.free(2, volume)
 
+    # Guarantee: one-writer
     def test_3_two_nodes_fight_for_one_volume(self):
         volume = self.alloc(1, 104)
         self.addCleanup(self.free, 1, volume)
         self.fight(volume, scaled(200) if SCALE >= 1 else 4)
 
+    # Guarantee: one-writer
     def test_4_the_san_is_lost_and_another_node_takes_over(self):
         kept = self.alloc(1, 105)
         self.must(1, f"pvesm activate {kept}")
@@ -141,9 +144,11 @@ class Sanlock(LvmWords, LabCase):
         self.must(1, "kill $(cat /run/kept)")
         wait_until(lambda: self.on(1, f"pvesm deactivate {kept}", timeout=120)[0] == 0, "node 1 lets go of what it was cut off from", 60, 0.2)
 
+    # Guarantee: one-writer
     def test_5_lvmlockd_is_killed_and_adopts(self):
         self.kill_lockd_and_adopt(LOCKD)
 
+    # Guarantee: one-writer
     def test_5_lvmlockd_is_killed_before_it_has_locked_a_volume(self):
         volume = self.alloc(1, 108)
         self.must(2, "pid=$(pidof lvmlockd); while kill -9 $pid; do sleep 0.5; done; rm -f /run/lvm/lvmlockd.adopt")  # it has no list then

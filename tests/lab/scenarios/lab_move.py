@@ -183,6 +183,7 @@ class Moves(Tasks, LabCase):
         disk.remove()
         self.assert_nothing_is_left()
 
+    # Guarantee: no-lost-write
     def test_ring_running(self):
         self.travel_running(RING, 16, "ide")
 
@@ -237,6 +238,7 @@ class Moves(Tasks, LabCase):
         disk.run("pvesm remove served")
         disk.remove()
 
+    # Guarantee: no-lost-write
     def test_every_pair_running(self):
         route = every_pair(STORAGES)
         self.assertEqual(sorted(itertools.pairwise(route)), sorted(itertools.permutations(STORAGES, 2)))
@@ -295,10 +297,12 @@ class Moves(Tasks, LabCase):
         self.assertFalse(is_cancelled and outcome == "OK")
         self.finish(disk, "nfs" if outcome == "OK" else "lv", is_running)
 
+    # Guarantee: no-lost-write
     def test_server_of_the_target_is_gone(self):
         self.lose_server(is_running=True, is_cancelled=False)
         self.lose_server(is_running=False, is_cancelled=True)
 
+    # Guarantee: no-lost-write
     def test_source_loses_a_fabric(self):
         disk, task = self.begin_slowly("lv", "nfs", True)
         self.addCleanup(self.find_san, 1)
@@ -322,10 +326,12 @@ class Moves(Tasks, LabCase):
             disk.wait_state("running")
         self.finish(disk, "lv", is_running)
 
+    # Guarantee: no-lost-write
     def test_source_loses_all_paths(self):
         self.lose_paths(False)
         self.lose_paths(True)
 
+    # Guarantee: availability
     def test_guests_resume_when_the_san_is_back(self):
         stopped, paused = Disk(self, "lv", 32), Disk(self, "lv", 32)
         for disk in stopped, paused:

@@ -169,6 +169,7 @@ class Nfs(LabCase):
         self.assertEqual(self.mounts(), "0")
         self.tell("told", "volumes freed, storage removed, unmounted")
 
+    # Guarantee: availability
     def test_server_hangs_and_recovers(self):
         for _round in range(scaled(10)):
             before = {n: self.quickness(n) for n in NODES}
@@ -193,6 +194,7 @@ class Nfs(LabCase):
             self.tell("after", f"nfs-resume 1: active on all nodes after {seconds:.1f} s, by itself")
             self.volumes()
 
+    # Guarantee: availability
     def test_worker_that_hangs_in_the_kernel(self):
         """A write that waits in the kernel when the server stops: the daemon answers, and counts what it gave up."""
         self.must(1, f"rm -f /run/import.*; {{ {{ {FEEDER}; }} | pvesm import vm:102/vm-102-disk-0.raw raw+size - > /run/import.log 2>&1; "

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """NFS servers and mounts as administrators have them, with the kernel's own server and client (tests/lib/kernel/nfs-kernel): a file
 system below an export, a server with two addresses, automounts.
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: other-protections
 """The type nvme against the kernel's target. User-Mode Linux has neither, so both run on one emulated machine, over its loopback."""
 import json
 

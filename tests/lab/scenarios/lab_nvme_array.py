@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer, no-lost-write
 """The type nvme against a target on its own machine, with a kernel that has authentication and reservations."""
 import base64
 import json

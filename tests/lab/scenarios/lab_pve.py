@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """The recorded calls of Proxmox VE, through the plugin, on LVM with each locking, on NFS and on RBD. A daemon is killed after each
 call. Each step must leave the right holders: in the leases, and in the nodes' kernels.
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """The commands of docs/howto/qemu.md, on three nodes with an empty LUN. The guest counts on its disk, so a lost write shows."""
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Routine harms no guest on shared LVM: an upgrade, outages, reboots and a dead node, with the packages, systemd and default timeouts.
 
 Node 3 runs two guests under HA: a witness on a raw disk, and QEMU on a thin one. The guard has each node's only watchdog.

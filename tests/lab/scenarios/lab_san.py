@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A LUN with four paths loses no data while paths fail and return: one node writes, another verifies.
 
 Every acknowledged block is looked for, by the I/O oracle with O_DIRECT: nothing lost, torn or stale, no I/O error.

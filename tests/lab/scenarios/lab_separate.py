@@ -126,6 +126,7 @@ class Story(SeparateWords, LvmWords):
 class OntoExport(Story, LabCase):
     KIND = "se"
 
+    # Guarantee: no-lost-write
     def test_onto_an_export(self):
         self.begin()
         self.detach(self.own_export())
@@ -138,6 +139,7 @@ class OntoExport(Story, LabCase):
 class OntoPool(Story, LabCase):
     KIND = "sp"
 
+    # Guarantee: no-lost-write
     def test_onto_a_pool_of_the_same_ceph_cluster(self):
         self.begin(staying=SHARED)
         target = f"--type rbd {self.make_pool('solo')}"
@@ -152,6 +154,7 @@ class OntoPool(Story, LabCase):
 class OntoLun(Story, LabCase):
     KIND = "sl"
 
+    # Guarantee: no-lost-write
     def test_onto_a_lun_after_a_power_cut_and_an_abort(self):
         self.begin()
         self.refuses(f"plan n3 --storage solo --type lvm --wwid {san.wwid(1)}", "node 'n1' sees LUN")

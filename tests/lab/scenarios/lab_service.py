@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """A volume group of the first release under today's storaged, with the capabilities that dist/storaged.service allows: in a kernel with device-mapper
 (tests/lib/kernel/lvm-kernel)."""
 import os

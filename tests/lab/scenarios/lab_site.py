@@ -177,6 +177,7 @@ class Tutorial(Steps):
     VALUES = {example: value for example, value in SiteCase.VALUES.items() if "device=cdrom" not in example}
     DISKS = {"vda": VOLUME, "vdb": "ibm:vm-100-disk-1.qcow2"}
 
+    # Guarantee: upgrades
     def test_from_an_empty_lun_to_a_failover(self):
         self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.log_in_to_array, self.make_lun_a_storage,
                   self.create_guest, self.add_second_disk, self.back_up_guest, self.migrate_guest, self.turn_on_ha, self.fail_over,
@@ -464,6 +465,7 @@ class Restore(Steps):
     UP = ("--systemd", "site", "--nodes", "1", *SiteCase.UP[4:])
     NODES = (1,)
 
+    # Guarantee: true-copies
     def test_a_lost_guest_comes_back(self):
         self.play(self.install_packages, self.create_cluster, self.add_san_storage, self.create_guest, self.take_snapshot,
                   self.back_up_guest, self.verify_backup, self.lose_guest, self.restore_guest, self.back_up_on_a_schedule,

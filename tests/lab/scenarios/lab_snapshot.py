@@ -278,17 +278,20 @@ class Full(SnapshotCase):
         self.wait_for_problem(1, "THIN_DISK_STUCK", "are kept for removing snapshots")
         self.assertEqual(self.free_mib(), 24)
 
+    # Guarantee: availability
     def test_libvirt_merges_its_top(self):
         self.removes(Domain, "s1")
 
     def test_libvirt_merges_a_lower_layer(self):
         self.removes(Domain, "s1", "s2")
 
+    # Guarantee: availability
     def test_without_a_free_extent_only_what_was_rewritten_is_merged(self):
         guest = self.stalled(Blockdev, "s1", "s2", is_by_hand=True)
         self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
         self.continues(guest, ["s2"])
 
+    # Guarantee: availability
     def test_qemu_merges_a_top_that_it_cannot_flush(self):
         guest = self.stalled(Drive, "s1", size="512G")
         guest.qmp("human-monitor-command", **{"command-line": 'qemu-io virtio0 "write -q 5G 64k"'})  # its table does not fit
@@ -341,6 +344,7 @@ class Backups(SnapshotCase):
         self.snapshot(guest, "remove", "s1")
         self.stop_and_check(guest)
 
+    # Guarantee: true-copies
     def test_checkpoints_stay_whole_and_can_be_deleted(self):
         guest = self.guest(Domain)
         guest.freeze()
@@ -482,6 +486,7 @@ class Stopped(SnapshotCase):
         guest.volumes = [guest.volume.replace("disk-0", "disk-1")]
         self.refused(1, f"virsh start {guest.name}", "does not match its snapshots or template")
 
+    # Guarantee: true-copies
     def test_dirty_bitmaps_stay_in_the_layer_that_is_written(self):
         volume = self.alloc(1, 950, "1G")
         disk = "/dev/" + volume.replace(":", "/")
@@ -557,6 +562,7 @@ class Stopped(SnapshotCase):
         self.assertEqual(re.findall(r"^ *name: (\w+)", self.run_on(1, f"qemu-img info --backing-chain {disk}"), re.M), ["continued"])
         self.assertEqual(self.dirty_mib(disk, "continued"), [1, 5])
 
+    # Guarantee: no-lost-write
     def test_no_write_to_a_large_disk_needs_a_new_table(self):
         """So QEMU's bug of decision 0076 can't strike, whoever resumes the guest."""
         volume, disk = self.alloc(1, 955, "1T"), "/dev/ibm/vm-955-disk-0.qcow2"

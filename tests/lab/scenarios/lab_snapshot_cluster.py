@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """After a live snapshot under DLM's locks, a guest still migrates, and starts elsewhere when its node dies."""
 from tests.lib.base.harness import main, wait_until
 from tests.lib.lab.labsnapshot import ADDING, MERGING, Domain, Drive, SnapshotCase, some

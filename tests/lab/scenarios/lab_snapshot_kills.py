@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """Snapshots of running guests: storaged, alone or with QEMU, dies at each step, and nothing that the guest wrote is lost."""
 import json
 

@@ -85,6 +85,7 @@ class LibvirtOnLun(LibvirtPage):
         for n in ALL:
             self.assertRegex(output, rf"n{n} +online +ibm active")
 
+    # Guarantee: upgrades
     def test_from_three_machines_to_a_failover(self) -> None:
         self.install()
         self.create_cluster()
@@ -119,6 +120,7 @@ class LibvirtOnNfs(LibvirtPage):
         self.follow(1, "add nfs")
         self.follow(1, "fencing prepare")
 
+    # Guarantee: upgrades
     def test_from_three_machines_to_a_failover(self) -> None:
         self.install()
         self.create_cluster()
@@ -156,6 +158,7 @@ class ProxmoxPage(DomainWords, PageCase):
         self.repeat(1, "ha-manager status", r"service vm:100 \(n2, started\)$")
         self.guest_writes(2)
 
+    # Guarantee: upgrades
     def test_from_an_empty_lun_to_a_failover(self) -> None:
         proxmox.up(self.lab, os.environ["PVE_SOURCES"])
         self.connect_array()

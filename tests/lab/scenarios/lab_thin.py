@@ -28,6 +28,7 @@ class Growth(ThinCase):
         guest.wait_done()
         wait_until(lambda: self.device_size(1, guest.volume) > 32 * MIB, "the disk grows", 60, 0.5)
 
+    # Guarantee: availability
     def test_polling_alone_is_enough(self):
         guest = self.filler(101, 28, burst=4)
         guest.start(1)
@@ -39,9 +40,11 @@ class Growth(ThinCase):
         guest.start(1)
         self.grows_before_it_is_full(guest)
 
+    # Guarantee: true-copies
     def test_without_qmp_only_new_data_takes_space_also_if_it_is_never_flushed(self):
         self.grows_without_qmp(138, "none", rewrites=40, last_mib=160)  # beyond what the kernel's first trace covers
 
+    # Guarantee: true-copies
     def test_without_qmp_writes_in_the_page_cache_count(self):
         self.stop_writeback()
         self.grows_without_qmp(139, "writeback", rewrites=1, last_mib=48)
@@ -69,6 +72,7 @@ class Growth(ThinCase):
         self.run_on(1, f"pid=$(cat {run}.pid); echo quit > {run}.in; while test -e /proc/$pid/fd/0; do sleep 0.1; done;"
                        f" qemu-io -c 'read -P 0xcd 0 {last_mib // 2}M' -c 'read -P 0xcd {last_mib // 2}M {last_mib // 2}M' {guest.disk}")
 
+    # Guarantee: availability
     def test_qemus_event_alone_is_enough(self):
         self.restart(1, NO_POLLING)
         guest = self.filler(102, 28, burst=4, has_events=True)
@@ -77,6 +81,7 @@ class Growth(ThinCase):
         guest.qmp("cont")
         self.grows_before_it_is_full(guest)
 
+    # Guarantee: availability
     def test_libvirt_sends_events_and_its_guest_is_resumed(self):
         libvirt.up(self.lab)
         self.restart(1, NO_POLLING)
@@ -96,6 +101,7 @@ class Growth(ThinCase):
         self.run_on(1, f"virsh destroy {guest.name}; pvesm activate {guest.volume}")
         self.assertEqual(guest.numbers(1), guest.last)
 
+    # Guarantee: availability
     def test_a_guest_that_somebody_has_paused_stays_paused(self):
         self.restart(1, NO_GROWTH)
         paused, full = self.filler(105, 28, burst=8), self.filler(106, 96, burst=8)
@@ -151,6 +157,7 @@ class Growth(ThinCase):
         self.wait_for_problem(1, "GUEST_DISK_REMOVED", full_size)
         self.assertNotRegex(self.run_on(1, f"virsh domblklist {guest.name}"), "sdb|sdc")
 
+    # Guarantee: availability
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
         guest = self.filler(114, 100, size="1G", burst=8)
         self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V first; pvesm snapshot add $V spoiled; pvesm snapshot rollback $V first;"

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """Thin disks with each kind of locking: growth during a migration, without quorum, in a full group, and after kills."""
 import shlex
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Thin disks that wait together grow in one batch, and a fast guest gets a lead, which it returns. New raw volumes are wiped."""
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """Large thin disks get larger clusters once all nodes are upgraded, and keep their layout and their data (decision 0112)."""
 import json
 import os

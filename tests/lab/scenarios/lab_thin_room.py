@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Thin disks and those who write to them without being their guest: moves, copies, imports and the jobs of Proxmox VE.
 Also the nodes that would not grow them."""
 import itertools
@@ -204,6 +205,7 @@ class Stopped(RoomCase):
 
 
 class Running(RoomCase):
+    # Guarantee: no-lost-write
     def test_a_target_that_is_full_five_times(self):
         self.restart(1, NO_GROWTH)  # or the watcher would be in time
         volume = self.raw(120)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """Trees of snapshots, linked clones and the space of thin disks. Most stories run inside the node: tests/lib/kernel/tree-story.py."""
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """The upgrade of docs/upgrade.md on three nodes with systemd: from the previous release to today's, node by node, and back. All the while,
 each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
 import json

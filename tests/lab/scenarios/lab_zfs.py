@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """The type zfs against a server with OpenZFS, LIO and sshd, over two portals."""
 import json
 import os

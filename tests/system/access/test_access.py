@@ -137,6 +137,7 @@ class Objects(AccessTest):
                 self.cli_refused(self.d.pvesm(*command.split(), check=False), text=text)
         self.assertEqual(self.state(), before)
 
+    # Guarantee: access
     def test_unknown_lines_survive_a_change(self):
         kept = ["# ask Ann first", "role:Old:Sys.Audit,VM.Monitor:", "acl:1:/:@gone,gone@pve:PVEAdmin:", "quota:ann@pve:10:"]
         append(self.d, "user.cfg", "\r\n".join(kept))
@@ -159,6 +160,7 @@ class Objects(AccessTest):
         self.start_daemon().add_dir("st")
         self.refused(self.d.request("GET", "/access/users"), 503)
 
+    # Guarantee: access
     def test_changes_wait_for_the_lock_of_proxmox_ve(self):
         lock = os.path.join(self.root, "etc/pve/priv/lock/file-user_cfg")
         os.makedirs(lock)
@@ -294,6 +296,7 @@ class Storages(AccessTest):
         self.account("ann", "/nodes/n1 PVEAuditor").get("/nodes/localhost/workers")
         self.denied(self.account("bob", "/ PVEAuditor", "/nodes/n1 NoAccess"), "GET", "/nodes/localhost/workers")
 
+    # Guarantee: access
     def test_volumes_need_a_privilege_on_their_guest(self):
         self.touch("st:iso/a.iso", "st:snippets/a.yaml", BACKUP.format(100, 1), BACKUP.format(200, 1))
         everything = self.d.volids("st")
@@ -322,6 +325,7 @@ class Storages(AccessTest):
         ann.done(ann.delete(ann.at("st", "/content/" + BACKUP.format(100, 2))))
         self.assertEqual(column(self.d.content("st", content="backup"), "vmid"), [200, 200])
 
+    # Guarantee: access
     def test_tasks_belong_to_their_user_or_token(self):
         ann = self.logged_in("ann", "/storage PVEDatastoreAdmin")
         token, auditor = self.token("ann@pve", "ci", privsep=0), self.account("audit", "/ PVEAuditor")
@@ -356,6 +360,7 @@ class Storages(AccessTest):
             self.denied(ann, "POST", "/cluster/migrate", {"op": "abort", **what}, "/storage/b2")
         ann.post("/cluster/migrate", op="abort", volume=self.own)
 
+    # Guarantee: access
     def test_host_paths_are_for_root_alone(self):
         admin = self.account("admin", "/ Administrator")
         for path in "", "/etc/pve/priv", "//etc/./pve/", "/stores/../etc", "/var/lib":

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Access control on two nodes with Corosync and clusterfs."""
 import os
 import signal

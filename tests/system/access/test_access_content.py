@@ -59,6 +59,7 @@ class Content(AccessTest):
         self.assertNotEqual(ann.wait_task(ann.post(ann.at("own", "/drain"), to="other", partial=1))["exitstatus"], "OK")
         self.assertEqual(self.d.volids("other"), [])
 
+    # Guarantee: access
     def test_a_guest_has_the_same_rights_by_its_name(self):
         for vmid, name in (100, "books"), (101, "wiki"), (102, "999"):
             write_conf(self.d, vmid, f"name: {name}\nscsi0: {self.d.alloc('own', vmid, format='qcow2')}\n")
@@ -115,6 +116,7 @@ class Content(AccessTest):
             self.assertIn("that you may not see", str(shown))
             self.assertNotIn("roll", str(shown))
 
+    # Guarantee: access
     def test_rights_on_one_guest_suffice_by_its_name(self):
         for vmid, name in (100, "books"), (101, "wiki"):
             write_conf(self.d, vmid, f"name: {name}\nscsi0: {self.d.alloc('own', vmid, format='qcow2')}\n")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Every route of GET /schema with every role, over HTTPS. New routes are included automatically."""
 import itertools
 import json

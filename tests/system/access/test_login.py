@@ -44,6 +44,7 @@ class Passwords(LoginTest):
         self.assertEqual([row["realm"] for row in Https(self.d).get("/access/domains")], ["pam", "pve"])
         self.assertNotRegex(Path(f"/proc/{self.d.pid}/maps").read_text(), "libpam|libldap")
 
+    # Guarantee: access
     def test_all_refusals_look_alike(self):
         write_users(self.d, "ann@pve", "bare@pve", "locked@pve", "salt@pve", "ann@gone", "ann@sso",
                     more="user:off@pve:0:0::::::\nuser:old@pve:1:1000::::::\ntoken:ann@pve!ci:0:0::\n")
@@ -104,6 +105,7 @@ class Passwords(LoginTest):
             wait_until(lambda: not os.path.exists(f"/proc/{pid}"), "it is reaped")
         self.admitted()
 
+    # Guarantee: access
     def test_a_thousand_wrong_passwords_delay_nobody_else(self):
         ann = Https(self.d)
         with ThreadPoolExecutor(200) as pool:
@@ -118,6 +120,7 @@ class Passwords(LoginTest):
 
 
 class Tickets(LoginTest):
+    # Guarantee: access
     def test_headers(self):
         tokens = "token:ann@pve!ci:0:0::\ntoken:ann@pve!old:1000:0::\ntoken:ann@pve!bare:0:0::\ntoken:bob@pve!ci:0:0::\n"
         tokens += "acl:1:/:ann@pve,a%41+=@pve:Administrator:\n"
@@ -167,6 +170,7 @@ class Tickets(LoginTest):
         task = client.wait_task(reply.data)
         self.assertEqual((task["exitstatus"], task["user"]), ("OK", "ann@pve"))
 
+    # Guarantee: access
     def test_refusal_is_delayed_and_logged_for_fail2ban(self):
         begun = time.monotonic()
         reply = attempt(Https(self.d, source="127.0.0.9"), "x storaged[1]: authentication failure; rhost=127.0.0.8 user=y msg=@pve")
@@ -184,6 +188,7 @@ class Tickets(LoginTest):
             wait_until(lambda: failures(self.d), "the password is refused")
             self.d.stop()
 
+    # Guarantee: access
     def test_life_and_renewal(self):
         first = self.admitted()["ticket"]
         self.set_clock(7200 - 120)  # also a restart
@@ -196,6 +201,7 @@ class Tickets(LoginTest):
         self.admitted(password=first)
         self.denied("expired", password=second)
 
+    # Guarantee: access
     def test_key_is_replaced_daily(self):
         self.admitted()
         old = read(self.d, KEYS)
@@ -228,6 +234,7 @@ class Pam(LoginTest):
         private = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', str(self.etc)]
         return super().start_daemon(wrapper=[*private, *SANDBOX], **kwargs)
 
+    # Guarantee: access
     def test_root_logs_in_out_of_the_box(self):
         (self.etc / "pve/user.cfg").unlink()
         root = Https(self.d)
@@ -238,6 +245,7 @@ class Pam(LoginTest):
         write_users(self.d, "ann@pve")
         self.assertEqual(self.admitted("ann@pve", ticket)["username"], "ann@pve")
 
+    # Guarantee: access
     def test_accounts_and_passwd(self):
         write_users(self.d, "ann@pam", "empty@pam", "locked@pam", "expired@pam", "missing@pam", "bob@pve")
         for user in ("empty@pam", "locked@pam", "expired@pam", "missing@pam"):
@@ -272,6 +280,7 @@ class Pam(LoginTest):
     def asked(self):
         return (self.etc / "asked").read_text().splitlines()
 
+    # Guarantee: access
     def test_a_hanging_module_and_a_full_queue(self):
         write_users(self.d, "ann@pam", "ann@pve")
         self.hang()
@@ -292,6 +301,7 @@ class Pam(LoginTest):
         self.assertEqual(failures(self.d, "failure"), [], "fail2ban would count those who waited")
         self.assertEqual([pid for pid in hanging if start_time(pid)], [])
 
+    # Guarantee: access
     def test_a_hanging_module_is_given_up(self):
         gate = self.hang()
         refusal = self.refused(attempt(Https(self.d), "root@pam"), 401)  # the deadline for strangers must not close the connection first

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Logins on several nodes with clusterfs: one key for all, and a node without quorum."""
 import os
 import signal

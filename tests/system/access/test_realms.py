@@ -72,6 +72,7 @@ class Realms(LoginTest):
             self.refused(self.d.request(method, "/access/domains/" + path, params), status, key)
         self.assertEqual(self.state(), before)
 
+    # Guarantee: access
     def test_sync_reads_a_large_group_in_ranges(self):
         server = self.enterContext(RangedDirectory(3100))
         self.d.post("/access/domains", realm="corp", type="ad", server1="127.0.0.1", port=server.server_address[1], domain="corp", mode="ldap")
@@ -174,6 +175,7 @@ class Ldap(LoginTest):
         self.admitted("cn=eve@corp")
         self.denied("refuses the password", "cn=eve@corp", "wrong")
 
+    # Guarantee: access
     def test_tls_and_second_server(self):
         ours, other = self.certificate("ours"), self.certificate("other")
         self.serve(settings=f"TLSCertificateFile {ours}\nTLSCertificateKeyFile {self.tmp}/ours.key")
@@ -195,11 +197,13 @@ class Ldap(LoginTest):
             self.modify("--server1", "127.0.0.2", "--server2", "127.0.0.1")
             self.admitted("ann@office")
 
+    # Guarantee: access
     def test_starttls_never_falls_back_to_plain_text(self):
         self.serve()
         self.modify("--mode", "ldap+starttls")
         self.unavailable("can't connect", "ann@office")
 
+    # Guarantee: access
     def test_sync(self):
         self.serve(person("Odd", "root@pam,x") + group("ops", "ANN", "Bob", "Odd", "Nobody") + group("two words", "Ann"))
         self.modify("--sync_attributes", "email=mail, lastname=sn", "--sync-defaults-options", "scope=both,enable-new=0")
@@ -238,6 +242,7 @@ class Ldap(LoginTest):
         self.modify("--case-sensitive", "1")
         self.d.post("/access/users", userid="JDOE@office")
 
+    # Guarantee: access
     def test_sync_refuses_two_groups_of_one_name(self):
         self.serve(group("ops", "Ann") + group("ops", "Bob").replace("cn=ops,", "cn=ops,cn=Bob,"))
         self.cli_refused(self.d.pvesm("realm", "sync", "office", "--scope", "both", check=False), text="several groups named 'ops'")
@@ -245,6 +250,7 @@ class Ldap(LoginTest):
         self.modify("--group_dn", f"cn=ops,{BASE}")
         self.assertIn("group:ops-office:ann@office::", self.sync("--scope", "both"))
 
+    # Guarantee: access
     def test_sync_reads_all_pages_or_changes_nothing(self):
         self.serve("".join(person(f"u{i}", f"u{i}") for i in range(1200)), "sizelimit size=500 size.prtotal=1200")
         self.modify("--filter", "(&(uid=u*)(!(uid=u0)))")

@@ -50,6 +50,7 @@ class SecondFactor(LoginTest):
         self.set_clock(601)
         self.denied("tfa-challenge", password="recovery:" + RECOVERY_KEY, tfa_challenge=half)
 
+    # Guarantee: access
     def test_codes_and_keys_work_once_and_the_rest_of_the_file_is_kept(self):
         ann = {"totp": [entry(future=1)], "recovery": RECOVERY, "webauthn": [WEBAUTHN]}
         file = {"webauthn": {"rp": "pve"}, "users": {"ann@pve": ann, "eve@pve": {"yubico": [entry("cccccc")]}}}
@@ -85,6 +86,7 @@ class SecondFactor(LoginTest):
                 self.denied("wrong TOTP", otp=totp(self.now() + shift, key, 60, digits, algorithm))
             self.admitted(otp=totp(self.now(), key, 60, digits, algorithm))
 
+    # Guarantee: access
     def test_totp_is_locked_after_eight_wrong_codes(self):
         self.give(totp=[entry()], recovery=RECOVERY)
         for shift, unlock in ((0, lambda: self.d.pvesm("user", "tfa", "unlock", "ann@pve")),
@@ -109,6 +111,7 @@ class SecondFactor(LoginTest):
         self.set_clock(3601)
         self.admitted(otp="recovery:" + RECOVERY_KEY)
 
+    # Guarantee: access
     def test_what_cannot_be_checked_admits_nobody(self):
         for factors in ({"webauthn": [WEBAUTHN]}, {"u2f": [WEBAUTHN]}, {"yubico": [entry("cccc")]}, {"future": {}},
                         {"totp": [entry("otpauth://totp/a?secret=")]},

@@ -253,6 +253,7 @@ class Content(DaemonTest):
         with open(self.path + "/template/iso/debian_12.iso", "rb") as f:
             self.assertEqual(f.read(), data)
 
+    # Guarantee: no-lost-write
     def test_upload_of_one_byte_in_any_two_pieces(self):
         body = self.form("iso", "tiny.iso", b"x", "b1")
         begin = body.index(b"\r\n\r\nx\r\n")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Invalid input: the API refuses it with a 4xx that names the parameter, pvesm exits with 2, and nothing changes."""
 import os
 import subprocess

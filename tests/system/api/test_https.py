@@ -11,6 +11,7 @@ JSON = "application/json;charset=UTF-8"
 
 
 class Errors(HttpsTest):
+    # Guarantee: access
     def test_the_cause_is_in_phrase_errors_and_message(self):
         for method, path, params, status, code, cause in (
                 ("GET", "/storage/none", None, 500, 404, "does not exist"),

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Requests over HTTPS for another node run there with the caller's own rights."""
 import os
 import pathlib

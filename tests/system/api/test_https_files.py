@@ -52,6 +52,7 @@ class Files(DaemonTest):
         (self.web / "index.html").write_bytes(b"upgraded")
         self.assertEqual(self.get("/", known).body, b"upgraded")
 
+    # Guarantee: access
     def test_nothing_outside_the_directory_is_served(self):
         for name in ("../secret", ".hidden", "../web-old"):
             (self.web / name).write_bytes(b"private")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """Limits of the HTTPS port: silent, slow and oversized requests keep nobody else out."""
 import contextlib
 import os

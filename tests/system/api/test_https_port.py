@@ -39,6 +39,7 @@ class Listening(DaemonTest):
         mounts = "".join(f"mkdir -p {self.root}{d} && mount -n --bind {self.root}{d} {d} && " for d in ("/run", "/var/lib", "/etc"))
         return self.start_daemon(args=["--root", "/", *args], wrapper=["unshare", "-m", "sh", "-c", f'{mounts}{prepare} && exec "$@"', "sh"])
 
+    # Guarantee: access
     def test_default_ports(self):
         beside_pve = "mount -n -t tmpfs none /usr/bin && : >/usr/bin/pveproxy"
         for port, prepare in ((8006, "true"), (8026, beside_pve)):
@@ -139,6 +140,7 @@ class Certificates(DaemonTest):
             self.start_daemon(args=["--https-listen", f"127.0.0.1:{self.c.port}"])
         self.assertEqual(fingerprint(self.c), first)
 
+    # Guarantee: access
     def test_it_is_renewed_by_the_same_authority(self):
         first, authority = self.active(), (self.dir / "ca.crt").read_text()
         (self.dir / "node.pem").unlink()
@@ -148,6 +150,7 @@ class Certificates(DaemonTest):
         wait_until(lambda: self.active()["notafter"] > first["notafter"] + 600 * 86400, "the renewal")
         self.assertEqual((self.dir / "ca.crt").read_text(), authority)
 
+    # Guarantee: access
     def test_set_replace_and_remove_without_a_restart(self):
         own, root = fingerprint(self.c), self.make("root")
         middle = self.make("middle", root)
@@ -173,6 +176,7 @@ class Certificates(DaemonTest):
         self.d.pvesm("cert", "set", both, both)
         Https(self.d, ca=root[0]).get("/access/domains")
 
+    # Guarantee: access
     def test_a_replaced_file_is_used_unless_it_is_damaged(self):
         cert, key = self.make("mine")
         (self.dir / "custom.pem").write_text(cert.read_text() + key.read_text())
@@ -184,6 +188,7 @@ class Certificates(DaemonTest):
         self.d.stop()
         self.assertEqual(fingerprint(Https(self.start_daemon())), self.active()["fingerprint"])
 
+    # Guarantee: access
     def test_unusable_certificates_change_nothing(self):
         a, b, before = self.make("a"), self.make("b"), tree(self.dir)
         mixed, locked = pathlib.Path(self.tmp, "mixed"), self.tmp + "/locked"

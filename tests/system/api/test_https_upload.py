@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """Uploads go to the storage while they arrive, and only complete ones are kept."""
 import contextlib
 import hashlib

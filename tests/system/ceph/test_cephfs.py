@@ -65,6 +65,7 @@ class Files(CephFsTest):
         self.assertEqual([r["volid"] for r in self.d.content("files")], [row["volid"]])
         self.assertEqual(self.on_mount("ls", f"{self.tmp}/mnt/files/template/iso").out, "")
 
+    # Guarantee: availability
     def test_what_the_journal_does_not_have_yet(self):
         """
         Another client moves a file, and the metadata server is in no hurry to write that down: mostly with its next tick, 5 s
@@ -141,6 +142,7 @@ class Files(CephFsTest):
         self.on_mount("ln", "-s", "/etc/passwd", f"{self.tmp}/mnt/files/template/iso/p.iso")
         self.assertEqual(self.d.volids("files"), [])
 
+    # Guarantee: availability
     def test_a_mount_that_died_is_remounted(self):
         volid = self.put("a.iso")
         ours = ceph.mds_sessions(self.lab, "a")
@@ -154,12 +156,14 @@ class Files(CephFsTest):
         self.assertEqual(self.d.volids("files"), [volid])
         self.assertIn("a.iso", self.on_mount("ls", f"{self.tmp}/mnt/files/template/iso").out)
 
+    # Guarantee: availability
     def test_a_worker_killed_holds_nobody_up(self):
         """A client that dies without a word keeps its promises for a minute; its successor has it thrown out at once."""
         self.put("a.iso")
         for _ in range(3):
             self.replace_worker()
 
+    # Guarantee: availability
     def test_a_worker_killed_had_another_number_than_its_successor(self):
         self.put("a.iso")
         with open(f"{self.root}/run/storaged/cephfs-files.0", "rb") as first:
@@ -218,15 +222,19 @@ class Faults(CephFsTest):
         self.assertEqual(self.d.volids("files"), [])
         print(f"      noticed after {noticed:.1f} s, back after {time.monotonic() - begun:.1f} s: {words[0]}", flush=True)
 
+    # Guarantee: availability
     def test_a_metadata_server_that_hangs(self):
         self.out_and_back(lambda: ceph.mds_stop(self.lab, "a"), lambda: ceph.mds_resume(self.lab, "a"), "mds silent", "mds down")
 
+    # Guarantee: availability
     def test_a_metadata_server_that_is_killed(self):
         self.out_and_back(lambda: ceph.mds_kill(self.lab, "a"), lambda: ceph.mds_start(self.lab, "a"), "mds silent", "mds down")
 
+    # Guarantee: availability
     def test_a_monitor_that_hangs(self):
         self.out_and_back(lambda: ceph.mon_stop(self.lab, "a"), lambda: ceph.mon_resume(self.lab, "a"), "mon unreachable")
 
+    # Guarantee: availability
     def test_an_osd_that_hangs(self):
         self.out_and_back(lambda: ceph.osd_stop(self.lab, 0), lambda: ceph.osd_resume(self.lab, 0), "osd silent", "osd down")
 

@@ -44,6 +44,7 @@ class Base(CephNodes):
 
 
 class Pool(Base):
+    # Guarantee: one-writer
     def test_volume_of_a_fenced_node_is_taken_over(self):
         self.add_rbd(pool="rbd")
         self.wait_recorded()
@@ -69,6 +70,7 @@ class Pool(Base):
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
 
+    # Guarantee: other-protections
     def test_unfence_lifts_only_the_entry_of_the_fence(self):
         def add(days):
             self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
@@ -105,6 +107,7 @@ class Pool(Base):
             self.n1.pvesm("unfence", "n2", "--force")
             self.assertIsNone(days_left())
 
+    # Guarantee: one-writer
     def test_a_fence_is_confirmed_once_for_each_storage(self):
         self.add_rbd(pool="rbd")
         self.add_rbd("other")
@@ -119,6 +122,7 @@ class Pool(Base):
         for _ in range(2):  # a refusal is not kept as a confirmation
             self.denied("the storage does not confirm the fence", "activate", other, "--force")
 
+    # Guarantee: one-writer
     def test_a_crash_leaves_no_false_proof_and_can_be_undone(self):
         self.add_rbd(pool="rbd")
         self.wait_recorded()
@@ -181,6 +185,7 @@ class Pool(Base):
 class ShortEntry(Base):
     FAULTS = ""
 
+    # Guarantee: one-writer
     def test_the_end_of_an_entry_is_announced_and_the_fence_restored(self):
         def row():
             return self.n1.get("/cluster/fence")["nodes"][1]["storages"][0]

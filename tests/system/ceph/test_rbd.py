@@ -145,6 +145,7 @@ for name in sys.argv[2:]:
         self.d.pvesm("import", target, "rbd+size", path, "--with-snapshots", "1", *options)
         os.unlink(path)
 
+    # Guarantee: true-copies
     def test_copies_have_what_a_rollback_has_changed(self):
         """The rollback restores an overwritten object and a trimmed one, and removes the last, which is short."""
         pool = self.add_rbd()
@@ -159,6 +160,7 @@ for name in sys.argv[2:]:
         self.send(volume, "kube:vm-101-disk-0", "--base", "broken")
         self.assert_same_states(pool, "vm-100-disk-0", "vm-101-disk-0")
 
+    # Guarantee: true-copies
     def test_the_export_of_a_clone_has_what_a_rollback_has_uncovered(self):
         pool = self.add_rbd()
         base = self.d.alloc("kube", vmid=100, size="8M")

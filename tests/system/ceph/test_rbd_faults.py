@@ -62,6 +62,7 @@ class FaultCase(CephTest):
 
 
 class OneOfEach(FaultCase):
+    # Guarantee: availability
     def test_a_monitor_that_hangs_and_comes_back(self):
         ceph.mon_stop(self.lab, "a")
         try:
@@ -73,6 +74,7 @@ class OneOfEach(FaultCase):
             ceph.mon_resume(self.lab, "a")
         print(f"      noticed after {noticed:.1f} s, back after {self.comes_back():.1f} s", flush=True)
 
+    # Guarantee: availability
     def test_an_osd_that_hangs_during_each_operation(self):
         base, snapped = self.volume(), self.volume()
         other = self.volume()
@@ -106,6 +108,7 @@ class OneOfEach(FaultCase):
         self.comes_back()
         self.assertIn(snapped, self.d.volids("kube"))
 
+    # Guarantee: availability
     def test_a_start_waits_for_an_osd_that_hangs(self):
         volume = self.volume()
         self.d.stop()
@@ -526,6 +529,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         d.pvesm("set", "kube", "--content", "images" if "rootdir" in d.get("/storage/kube")["content"] else "images,rootdir")
         d.done(d.delete(d.at("kube", "/content/" + d.alloc("kube", vmid=900, size="1024"))))
 
+    # Guarantee: true-copies
     def test_snapshots_survive_export_and_import(self):
         self.add_rbd()
         d = self.d
@@ -585,6 +589,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         d.pvesm("export", volume, "rbd+size", path, *words)
         return path
 
+    # Guarantee: true-copies
     def test_differences_from_a_chosen_snapshot(self):
         d, v, copy = self.source_and_copy()
         one = self.export(d, v, "one", "--base", "s1", "--snapshot", "s2")
@@ -619,6 +624,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         for snap, first in (("s2", 2), ("s3", 3), (None, 4)):
             self.holds(d, copy, first, snap)
 
+    # Guarantee: true-copies
     def test_a_chain_of_differences_and_another_size(self):
         d, v, copy = self.source_and_copy()
         d.done(d.put(d.at("kube", "/resize"), volume=v, size="24M"))
@@ -629,6 +635,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         for snap, first in (("s1", 1), ("s2", 2), ("s3", 3), (None, 4)):
             self.holds(d, copy, first, snap)
 
+    # Guarantee: true-copies
     def test_differences_that_break_off_leave_the_base(self):
         d, v, copy = self.source_and_copy()
         chain = self.export(d, v, "chain", "--base", "s1", "--with-snapshots", "1")
@@ -665,6 +672,7 @@ with rbd.Image(ctx, 'vm-200-disk-0') as image, rados.WriteOpCtx() as op:
         d.pvesm("import", copy, "rbd+size", one, "--base", "s1")
         self.holds(d, copy, 2)
 
+    # Guarantee: true-copies
     def test_killed_while_differences_come_in(self):
         d, v, copy = self.source_and_copy()
         one = self.export(d, v, "one", "--base", "s1", "--snapshot", "s2")

@@ -57,6 +57,7 @@ if sys.argv[2] == 'True':
     def images(self):
         return self.python("print(*rbd.RBD().list(io(sys.argv[1])))", self.pool).stdout.split()
 
+    # Guarantee: other-protections
     def test_the_trash_policy_of_the_pool_keeps_a_volume_and_its_snapshots(self):
         v = self.volume()
         self.task("POST", "/snapshot", volume=v, snapname="s1")
@@ -103,6 +104,7 @@ rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
         plan, = self.d.get(self.d.at("files", f"/content/{volume}/move"), target_storage="new")
         self.assertEqual((plan["possible"], plan["avail"] > 0), (1, True))
 
+    # Guarantee: other-protections
     def test_a_rename_that_was_cut_off_is_repeated_or_finished(self):
         first, second = self.volume(100), self.volume(101)
         self.task("POST", "/snapshot", volume=second, snapname="s1")
@@ -128,6 +130,7 @@ ctx.write_full('rbd_id.vm-101-disk-0', old)  # before its last step
         self.d.settled("kube", "active")
         self.d.done(self.d.delete(self.d.at("kube", "/content/" + self.volume(999))))
 
+    # Guarantee: other-protections
     def test_a_living_image_is_not_emptied(self):
         v = self.volume()
         self.python("rbd.Image(io(sys.argv[1]), 'vm-100-disk-0').write(b'precious', 0)", self.pool)
@@ -149,6 +152,7 @@ rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 0)
         self.activate_anew()
         self.assertEqual(self.trash(), ["vm-100-disk-0"])
 
+    # Guarantee: other-protections
     def test_a_clone_does_not_inherit_the_mark(self):
         v = self.volume()
         self.interrupt_as_0_4(is_moved=False)
@@ -162,6 +166,7 @@ rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 0)
         self.activate_anew()
         self.assertEqual(self.trash(), ["vm-200-disk-0"])
 
+    # Guarantee: other-protections
     def test_an_interrupted_removal_among_many_entries(self):
         self.volume()
         self.python("""
@@ -205,6 +210,7 @@ for name, node in (('vm-201-disk-0', 'n1'), ('vm-202-disk-0', 'n2'), ('vm-203-di
         self.assertIn("vm-201-disk-0", self.d.pvesm("repair", "kube").out)
         self.assertEqual(self.trash(), ["vm-202-disk-0", "vm-203-disk-0"])
 
+    # Guarantee: other-protections
     def test_an_image_that_is_being_restored_is_left_alone(self):
         """An administrator rescues what an interrupted removal left, under another name, and his command is cut off as well."""
         v = self.volume()
@@ -241,6 +247,7 @@ if gone:
     ctx.remove_object('rbd_id.vm-100-disk-0')
 """, self.pool, *gone)
 
+    # Guarantee: other-protections
     def test_a_move_that_was_cut_off_leaves_the_image_whole(self):
         v = self.volume()
         self.half_moved()

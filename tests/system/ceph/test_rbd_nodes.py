@@ -81,6 +81,7 @@ class Nodes(CephNodes):
             self.mon("osd blocklist", blocklistop="rm", addr=address)
 
     # --- who may
+    # Guarantee: one-writer
     def test_open_elsewhere_is_named_and_not_disturbed(self):
         w = self.writer(2)
         w.say("write -P 7 0 4096")
@@ -127,6 +128,7 @@ class Nodes(CephNodes):
                     "rbd.RBD_FEATURE_EXCLUSIVE_LOCK | rbd.RBD_FEATURE_OBJECT_MAP | rbd.RBD_FEATURE_FAST_DIFF, False)", self.pool)
         self.assertIn("client 10.77.1.2:0/", self.fails_to_activate(self.n1), "without a lock, it may be a writer")
 
+    # Guarantee: one-writer
     def test_holders_are_the_watchers(self):
         self.activate(self.n1)
         w = self.writer(1)
@@ -164,6 +166,7 @@ class Nodes(CephNodes):
         self.assertIn("ops", new.say("read -P 9 0 8192"))
         self.assertNotIn("verification failed", new.say("read -P 9 0 8192"))
 
+    # Guarantee: one-writer
     def test_a_frozen_client_is_fenced_and_writes_nothing_when_it_comes_back(self):
         self.activate(self.n1)
         w = self.frozen_writer()
@@ -180,6 +183,7 @@ class Nodes(CephNodes):
         self.n1.pvesm("set", "kube", "--username", "plain", "--keyring", f.name)
         wait_until(lambda: "id=plain" in self.n2.path(self.volid), "n2 knows the user")
 
+    # Guarantee: one-writer
     def test_with_profile_rbd_alone_a_node_without_recorded_clients_is_fenced(self):
         self.use_plain_user()
         self.activate(self.n1)
@@ -191,6 +195,7 @@ class Nodes(CephNodes):
         self.mon("osd blocklist", blocklistop="rm", addr=address)  # as after a day
         self.assert_harmless(w)
 
+    # Guarantee: one-writer
     def test_without_the_right_to_undo_the_recorded_client_alone_is_fenced(self):
         self.use_plain_user()
         self.activate(self.n1)
@@ -203,6 +208,7 @@ class Nodes(CephNodes):
         self.assertEqual(self.blocklist(), [client])
         self.assert_harmless(w)
 
+    # Guarantee: one-writer
     def test_a_client_that_came_after_the_recorded_one_is_fenced_too(self):
         """The guest was stopped and started again, and nobody activated its volume anew."""
         self.use_plain_user()
@@ -234,6 +240,7 @@ class Nodes(CephNodes):
     def wait_reason(self, words):
         wait_until(lambda: words in self.n1.status("kube").get("reason", ""), words)
 
+    # Guarantee: one-writer
     def test_the_fenced_node_comes_back_only_by_a_reboot(self):
         self.fence_n1()
         self.wait_reason("took over from it; reboot it")
@@ -243,6 +250,7 @@ class Nodes(CephNodes):
         wait_until(lambda: "10.77.1.1:0/0" not in self.blocklist(), "n1 takes its old entry away", 60, 0.2)
         self.n1.settled("kube", "active")
 
+    # Guarantee: other-protections
     def test_an_entry_of_the_administrator_outlasts_a_takeover_and_a_reboot(self):
         self.activate(self.n1)
         uptime = float(Path("/proc/uptime").read_text("ascii").split()[0])
@@ -275,6 +283,7 @@ class Nodes(CephNodes):
         wait_until(lambda: not self.blocklist(), "n1 takes its old entry away", 60, 0.2)
         self.n1.settled("kube", "active")
 
+    # Guarantee: one-writer
     def test_a_fenced_node_is_repaired_after_its_boot_only(self):
         there = ("--check", "STORAGED_BLOCKLISTED", "--monhost", self.ADDRESSES[0], "--keyring", os.path.join(self.tmp, "kube.keyring"))
         self.fence_n1()
@@ -292,6 +301,7 @@ class Nodes(CephNodes):
         self.n1.settled("kube", "active")
 
     # --- a guest that moves
+    # Guarantee: one-writer
     @needs_program("qemu-system-x86_64")
     def test_a_guest_migrates(self):
         self.activate(self.n1)

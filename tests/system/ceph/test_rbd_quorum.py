@@ -13,6 +13,7 @@ from tests.system.ceph.test_rbd_faults import FaultCase
 class ThreeMonitors(FaultCase):
     CEPH = {"mons": 3, "store": "bluestore"}
 
+    # Guarantee: availability
     def test_one_of_three_is_not_missed(self):
         self.volume()  # the first one in a pool makes librbd ask the monitors for a snapshot
         ceph.mon_stop(self.lab, "a")
@@ -25,6 +26,7 @@ class ThreeMonitors(FaultCase):
             ceph.mon_resume(self.lab, "a")
             ceph.wait_quorum(self.lab, "abc", 60)
 
+    # Guarantee: availability
     def test_quorum_lost_and_found(self):
         self.volume()
         for name in "bc":
@@ -41,6 +43,7 @@ class ThreeMonitors(FaultCase):
         ceph.wait_quorum(self.lab, "abc", 60)
         print(f"      noticed after {noticed:.1f} s, back after {self.comes_back():.1f} s", flush=True)
 
+    # Guarantee: availability
     def test_an_osd_that_is_killed_and_started(self):
         volid = self.volume()
         ceph.osd_kill(self.lab, 0)
@@ -51,6 +54,7 @@ class ThreeMonitors(FaultCase):
         self.comes_back()
         self.assertIn(volid, self.d.volids("kube"))
 
+    # Guarantee: availability
     def test_an_osd_that_is_killed_during_each_operation(self):
         """It dies while the call runs: the call ends soon, done or refused with the reason; then all is whole, and the same call goes through."""
         at = self.d.at

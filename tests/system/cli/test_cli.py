@@ -66,6 +66,7 @@ class Verbs(DaemonTest):
         self.cli_refused(self.d.pvesm("alloc", "st", "100", "vm-100-x.raw", "4", check=False), None, "vm-100-x.raw")
         self.assertEqual(self.state(), before)
 
+    # Guarantee: true-copies
     def test_free_is_honest(self):
         self.cli_refused(self.d.pvesm("free", "st:100/vm-100-disk-0.raw", check=False), None, "vm-100-disk-0.raw")
         self.cli_refused(self.d.pvesm("free", "nosuch:100/vm-100-disk-0.raw", check=False), None, "nosuch")
@@ -78,6 +79,7 @@ class Verbs(DaemonTest):
         self.d.pvesm("free", f"st:backup/{name}")
         self.assertEqual(os.listdir(f"{self.path}/dump"), [])
 
+    # Guarantee: true-copies
     def test_free_refuses_a_base_in_use(self):
         self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.qcow2", "1M")
         self.d.pvesm("template", "st:100/vm-100-disk-0.qcow2")

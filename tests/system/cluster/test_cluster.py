@@ -173,6 +173,7 @@ class NodeToNode(ClusterTest):
                     wait_until(lambda n=n, m=m: n.d.request("GET", f"/nodes/{m.name}/workers").status == 200,
                                f"{n.name} can ask {m.name}")
 
+    # Guarantee: access
     def test_requests_are_forwarded(self):
         n1, n2, n3 = self.nodes
         rss = n1.rss()
@@ -209,6 +210,7 @@ class NodeToNode(ClusterTest):
             os.kill(n2.d.pid, signal.SIGCONT)
             self.assertEqual(patient.result().status, 200)
 
+    # Guarantee: availability
     def test_dead_and_stopped_nodes(self):
         n1, n2, n3 = self.nodes
         with self.subTest("storaged stopped: its caller waits 3 s, nobody else at all"):
@@ -241,6 +243,7 @@ class NodeToNode(ClusterTest):
             n3.start_network()
             wait_until(lambda: n1.d.request("GET", "/nodes/n3/workers").status == 200, "n3 answers again")
 
+    # Guarantee: availability
     def test_node_that_freezes_in_the_middle_of_a_request(self):
         """The handshake is over, the other daemon works on it, and then it stops: pings find out."""
         n1, n2, n3 = self.nodes
@@ -270,6 +273,7 @@ class NodeToNode(ClusterTest):
                 n1.d.request("DELETE", task[n3])
                 self.assertEqual(alive.result()[1].status, 200)
 
+    # Guarantee: access
     def test_only_nodes_of_the_cluster_may_ask(self):
         n1, n2, _ = self.nodes
         keys = os.path.join(self.shared, "priv/storaged")

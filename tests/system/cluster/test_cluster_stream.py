@@ -123,6 +123,7 @@ class Streams(ClusterTest):
         status = node.d.get(path)
         return status["exitstatus"], status.get("result")
 
+    # Guarantee: true-copies
     def test_copy_to_a_storage_of_another_node(self):
         """From n1's own storage to one that n2 alone has: the data, a name that is taken, a node that does not have it."""
         mine = os.path.join(self.tmp, "mine")
@@ -151,6 +152,7 @@ class Streams(ClusterTest):
         self.assertIsNone(result)
         self.assertEqual(sorted(self.n2.d.volids("own")), ["own:100/vm-100-disk-0.raw", "own:100/vm-100-disk-1.raw"])
 
+    # Guarantee: true-copies, availability
     def test_copy_ends_with_either_node(self):
         """The target stands still with all of it: cancelled, nothing stays there. The target's daemon dies then: told, nothing stays."""
         self.n2.d.stop()

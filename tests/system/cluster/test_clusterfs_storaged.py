@@ -105,6 +105,7 @@ class OnClusterfs(Stories):
         self.assertLess(seconds, yard.allows(AT_ONCE))
         return seconds
 
+    # Guarantee: no-lost-write
     def test_added_on_one_node_is_active_on_all(self):
         n1, n2, n3 = self.start_all()
         took = []
@@ -197,6 +198,7 @@ class OnClusterfs(Stories):
         node.fs.send_signal(signal.SIGCONT)
         wait_until(lambda: node.d.request(method, path, params).status == 200, "it can be done now", 60, 0.2)
 
+    # Guarantee: availability
     def test_frozen_clusterfs_freezes_nobody_else(self):
         n1, _n2, n3 = self.start_all()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
@@ -247,6 +249,7 @@ class OnClusterfs(Stories):
         self.assertIn("lost", self.refused(r, (409, 500, 503)).message)
         self.tell(r.message)
 
+    # Guarantee: one-writer
     def test_freeze_between_lock_check_and_commit_changes_nothing(self):
         n1, n2, n3 = self.start_all()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
@@ -313,6 +316,7 @@ class OnClusterfs(Stories):
         self.assertLess(max(timed(lambda: node.d.request("POST", "/storage", {"type": "dir", "storage": "xx", "path": self.tmp}))[0]
                             for _ in range(10)), yard.allows(0.5 * 10))
 
+    # Guarantee: availability
     def test_bare_directory_below_is_never_taken_for_the_cluster(self):
         n1, _n2, n3 = self.start_all()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
@@ -331,6 +335,7 @@ class OnClusterfs(Stories):
         wait_until(n3.is_writable, "n3 is back", 60)
         wait_until(lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n3 can change things again", 60, 0.2)
 
+    # Guarantee: availability
     def test_idle_means_silent(self):
         """Also where inotify tells nothing of the other nodes: changes are told by clusterfs, and hand-overs still come to their end."""
         if IS_ASAN:
@@ -354,6 +359,7 @@ class TwoNodes(ClusterfsTest):
     quorum = "    two_node: 1"
     together = False
 
+    # Guarantee: availability
     def test_one_node_continues_but_cannot_start_alone(self):
         n1, n2 = self.nodes
         n1.start_corosync()
@@ -412,6 +418,7 @@ class QuorumDevice(Stories):
         for n in self.nodes:
             wait_until(lambda n=n: n.is_writable() and n.quorate() and len(n.online()) == 2, f"{n.name} sees both", 60)
 
+    # Guarantee: availability
     def test_qdevice_majority_wins(self):
         n1, n2 = self.nodes
         self.witness.start()

@@ -30,6 +30,7 @@ class Foreign(DaemonTest):
     def alloc(self, **more):
         return self.d.request("POST", self.d.at("sh", "/content"), {"vmid": 100, "filename": "", "size": "1M", **more}, timeout=90)
 
+    # Guarantee: other-protections
     def test_foreign_lock_is_waited_for(self):
         self.take()
         answers = []
@@ -46,10 +47,12 @@ class Foreign(DaemonTest):
         self.assertEqual(answers[0].status, 200, repr(answers))
         wait_until(lambda: not os.path.exists(self.lock), "the lock is given back")
 
+    # Guarantee: other-protections
     def test_a_dead_holders_lock_expires(self):
         self.take(age=125)
         self.assertEqual(self.alloc().status, 200)
 
+    # Guarantee: other-protections
     def test_a_living_holders_lock_does_not_expire(self):
         self.take(age=60)
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -60,6 +63,7 @@ class Foreign(DaemonTest):
             os.rmdir(self.lock)
             self.assertEqual(answer.result().status, 200)
 
+    # Guarantee: other-protections
     def test_other_programs_see_our_lock(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             seen = 0
@@ -77,6 +81,7 @@ class Foreign(DaemonTest):
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
 class Together(ClusterTest):
+    # Guarantee: one-writer, no-lost-write
     def test_200_allocs_on_three_nodes_at_a_time(self):
         nodes = self.start_all()
         os.makedirs(self.tmp + "/pool")

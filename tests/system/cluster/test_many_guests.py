@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Work on one guest does not depend on how many others there are, and what is kept in memory follows every change."""
 import hashlib
 import json

@@ -99,6 +99,7 @@ class Identity(ClusterTest):
 class Removed(Identity):
     n_nodes = 4
 
+    # Guarantee: access
     def test_private_keys_stay_on_their_nodes(self):
         self.start_all()
         self.all_reach_all()
@@ -106,6 +107,7 @@ class Removed(Identity):
         for n in self.nodes:
             self.assertEqual(os.stat(self.own_pair(n)[1]).st_mode & 0o777, 0o600)
 
+    # Guarantee: access
     def test_node_that_was_off_is_refused_at_its_first_request(self):
         """libquorum says nothing then: nobody came or went."""
         n1, n2, n3, n4 = self.start_all()
@@ -121,6 +123,7 @@ class Removed(Identity):
         self.assertEqual(self.ask(n2, n1, self.own_pair(n4, kept)), "403")
         self.assertEqual([r["node"] for r in n1.d.get("/nodes")], ["n1", "n2", "n3"])
 
+    # Guarantee: access
     def test_removed_node_is_refused_despite_its_keys(self):
         n1, n2, n3, n4 = self.start_all()
         self.all_reach_all()
@@ -149,6 +152,7 @@ class Removed(Identity):
         self.all_reach_all(n1, n2, n3)
         wait_until(lambda: self.is_signed(n3), "n3 has a certificate of the new authority")
 
+    # Guarantee: access
     def test_node_that_comes_back_is_accepted(self):
         n1, n2, n3, n4 = self.start_all()
         self.all_reach_all()
@@ -184,6 +188,7 @@ print(time.monotonic() - begun, flush=True)
 class HttpsPort(Identity):
     """Port 8016 of a node, and who else reaches it."""
 
+    # Guarantee: access
     def test_silent_connections_cost_the_other_nodes_nothing(self):
         n1, n2, n3 = self.start_all()
         self.all_reach_all()
@@ -196,6 +201,7 @@ class HttpsPort(Identity):
             self.assertLess(float(p.stdout.readline()), yard.allows(5))
         self.assertEqual(n3.d.request("GET", "/nodes/n1/workers").status, 200)
 
+    # Guarantee: access
     def test_only_addresses_of_members_are_accepted(self):
         n1, _, n3 = self.start_all()
         self.all_reach_all()
@@ -210,6 +216,7 @@ class HttpsPort(Identity):
 class Mishap(Identity):
     """What administrators do to the files."""
 
+    # Guarantee: access
     def test_files_removed_by_hand_are_made_again(self):
         n1, n2, n3 = self.start_all()
         self.all_reach_all()
@@ -222,6 +229,7 @@ class Mishap(Identity):
         n1.start()
         self.all_reach_all()
 
+    # Guarantee: access
     def test_two_nodes_never_keep_one_key(self):
         """A node was made from a copy of another one's disk, or got the backup of its /var/lib/storaged."""
         n1, n2, _ = self.start_all()
@@ -252,6 +260,7 @@ class Mishap(Identity):
 class Clock(Identity):
     """The hardware clock is wrong at boot, and right a moment later."""
 
+    # Guarantee: access
     def test_wrong_clock_cuts_nobody_off(self):
         n1, n2, n3 = self.nodes
         for days in (-800, 800, 20000):

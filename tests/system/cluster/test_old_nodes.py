@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """A node that runs a release before the previous one is reported, and whatever needs its cooperation is refused.
 A node whose release is not known is in nobody's way."""
 import concurrent.futures

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Whatever one node suffers, the guests and volumes of the others don't wait for it."""
 import os
 import pathlib

@@ -221,6 +221,7 @@ class Restore(RecordTest):
                     self.assertEqual(self.restore("--only", "nodes"), {guest: "skip"})
             self.assertEqual(self.restore("--dry-run")["storage.cfg"], "replace")
 
+    # Guarantee: no-lost-write
     def test_a_guest_with_an_outdated_disk_stays_out(self):
         guest = f"nodes/{NODE}/qemu-server/100.conf"
         disk = self.d.alloc("old", 100)
@@ -235,6 +236,7 @@ class Restore(RecordTest):
         self.assertEqual(self.restore()[guest], "skip")
         self.assertFalse(self.has(OURS + "marks"))
 
+    # Guarantee: no-lost-write
     def test_a_destroyed_guest_gets_no_disk_of_another_guest(self):
         disk, folder = self.d.alloc("old", 100), f"nodes/{NODE}/qemu-server/"
         image = "ide2: old:iso/a.iso,media=cdrom\n"
@@ -341,6 +343,7 @@ class Restore(RecordTest):
             self.pack((root + "etc/pve/user.cfg", b""))
             self.assertEqual(self.restore("--dry-run"), {"user.cfg": "add"})
 
+    # Guarantee: true-copies
     def test_a_bad_archive_changes_nothing(self):
         good = ("user.cfg", b"user:ann@pve:1:0::::::\n")
         for name in ("../escaped", self.tmp + "/escaped", "a/../../escaped", "a//b", "a\nb", "x" * 200 + "/../../escaped"):
@@ -364,6 +367,7 @@ class Restore(RecordTest):
         self.assertEqual(self.restore(), {"user.cfg": "add", "link": "skip", OURS + "resume.json": "skip"})
         self.assertFalse(self.has("link") or os.path.exists(self.tmp + "/escaped"))
 
+    # Guarantee: true-copies
     @needs_root()
     def test_a_full_disk_keeps_the_old_files(self):
         self.put("notes/large", os.urandom(1 << 17).hex())

@@ -106,6 +106,7 @@ class Citizen(DaemonTest):
             self.assertEqual([l for l in links if ours in l], [])
             self.assertLessEqual(len([l for l in links if l.startswith("socket:")]), 2, links)
 
+    # Guarantee: availability
     def test_idle_means_silent(self):
         """No system call in 5 s, but those of the watchdog and the timers that look after probed storages."""
         if IS_ASAN:

@@ -55,6 +55,7 @@ class Many(DaemonTest):
 
 
 class Directories(Many):
+    # Guarantee: availability
     def test_a_thousand_are_usable(self):
         self.start(self.dirs(names(1000)))
         self.use(names(1000))
@@ -62,6 +63,7 @@ class Directories(Many):
         self.assertEqual(self.unwell(), {})
         self.pool()
 
+    # Guarantee: availability
     def test_parallel_calls_reach_their_own_storage(self):
         def work(i):
             file = f"{100 + i}/vm-{100 + i}-disk-0.raw"
@@ -131,9 +133,11 @@ class Hanging(Many):
             self.use(bad)
             self.pool()
 
+    # Guarantee: availability
     def test_one_directory_hangs(self):
         self.hang(["bad"])
 
+    # Guarantee: availability
     def test_more_hang_than_may_be_abandoned(self):
         self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "1"))
 
@@ -161,6 +165,7 @@ class Hanging(Many):
             fs.resume()
             self.d.settled("bad", "active", 60)
 
+    # Guarantee: availability
     def test_a_start_waits_for_a_storage_that_has_hung_since_the_boot(self):
         top = self.tmp + "/fuse"
         with concurrent.futures.ThreadPoolExecutor(1) as client:
@@ -212,6 +217,7 @@ class Hanging(Many):
             wait_until(is_noticed, "the first ones are unresponsive", 60, 0.1)
             self.use(["local"])
 
+    # Guarantee: availability
     def test_nobody_waits_behind_hanging_calls(self):
         bad = names(3 * POOL_SIZE, "bad")
         with concurrent.futures.ThreadPoolExecutor(len(bad)) as clients, contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
@@ -241,12 +247,14 @@ class MinimalPlugin(Many):
     def processes(self):
         return {pid for pid, command in children_of(self.d.pid) if "/minimal-plugin.so " in command}
 
+    # Guarantee: availability
     def test_each_storage_keeps_its_own_process(self):
         self.start_old(20)
         before = self.processes()
         self.refreshed(names(20))
         self.assertEqual((len(before), self.processes()), (20, before))
 
+    # Guarantee: availability
     def test_idle_workers_make_room(self):
         self.start_old(12, "--max-workers", "4")
         seen = set()

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """A plugin that was compiled for the previous release works in today's daemon. That release's own plugins are the examples."""
 import json
 import os

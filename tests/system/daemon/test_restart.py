@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """What tasks and callers notice when storaged is replaced and restarted, and the check whether a node may do that now."""
 import concurrent.futures
 import json

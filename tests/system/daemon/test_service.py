@@ -27,12 +27,14 @@ class Storaged(DaemonTest):
     def start_daemon(self, **kwargs):
         return super().start_daemon(wrapper=as_unit("storaged"), **kwargs)
 
+    # Guarantee: upgrades
     def test_the_limits_are_there(self):
         seen = status_of(self.d.pid)
         self.assertEqual(seen["NoNewPrivs"], "1")
         self.assertEqual(seen["Seccomp"], "2")
         self.assertNotEqual(int(seen["CapEff"], 16), int(status_of("self")["CapEff"], 16))
 
+    # Guarantee: upgrades
     @needs_program("setcap")
     def test_container_keeps_setuid_programs_capabilities_and_owners(self):
         self.d.add_dir("st", content="images,rootdir")
@@ -140,6 +142,7 @@ class Cluster(ClusterfsTest):
         thread.join()
         return len(seen), seen.count("")
 
+    # Guarantee: upgrades
     def test_cluster_of_three(self):
         n1, n2, n3 = self.start_all()
         for n in self.nodes:

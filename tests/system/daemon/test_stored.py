@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """Two nodes start from the disks of two nodes of an earlier release whose power had failed (tests/upgrade/record): its database, tasks,
 leases, ticket, certificates, locks and journal are understood."""
 import os

@@ -144,6 +144,7 @@ class Tasks(DaemonTest):
         self.d.delete(self.d.task(upid))
         self.d.wait_task(upid)
 
+    # Guarantee: no-lost-write
     def test_a_removal_that_ends_within_its_delay(self):
         hanging, _ = self.begin_import()
         for n in range(3):
@@ -154,6 +155,7 @@ class Tasks(DaemonTest):
         self.d.delete(self.d.task(hanging))
         self.d.wait_task(hanging)
 
+    # Guarantee: no-lost-write
     def test_a_removal_that_outlasts_its_delay(self):
         volid = self.d.alloc("st")
         workers = self.d.workers()
@@ -169,6 +171,7 @@ class Tasks(DaemonTest):
         self.d.done(upid)
         self.assertEqual(self.d.volids("st"), [])
 
+    # Guarantee: true-copies
     def test_stopping_leaves_no_half_volume(self):
         upid, _ = self.begin_import()
         self.assertIsNone(self.d.delete(self.d.task(upid)))
@@ -180,6 +183,7 @@ class Tasks(DaemonTest):
         self.d.request("DELETE", self.d.task(upid))  # a second time does no harm
         self.assertNotEqual(self.d.get(self.d.task(upid) + "/status")["exitstatus"], "OK")
 
+    # Guarantee: true-copies
     def test_stopping_a_copy(self):
         self.d.add_dir("other")
         vol = self.d.alloc("st", 100, "vm-100-big.raw", "1G")
@@ -223,6 +227,7 @@ class Tasks(DaemonTest):
         peer.close()
         self.d.done(upid)
 
+    # Guarantee: no-lost-write
     def test_a_killed_daemon_interrupts_its_tasks(self):
         upid, peer = self.begin_import()
         self.d.kill()
@@ -235,6 +240,7 @@ class Tasks(DaemonTest):
         self.assertIn(upid, [t["upid"] for t in d.get("/nodes/n1/tasks", errors=1)])
         self.assertEqual((d.volids("st"), self.left()), ([], []))
 
+    # Guarantee: no-lost-write
     def test_a_stopped_daemon_interrupts_its_tasks(self):
         upid, peer = self.begin_import()
         self.d.stop()

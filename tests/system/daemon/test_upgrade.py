@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: upgrades
 """A cluster of the previous release is upgraded node by node: two old nodes and a new one, one old node and two new ones, and only
 new ones, each time a whole cluster."""
 import concurrent.futures

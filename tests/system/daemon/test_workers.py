@@ -54,6 +54,7 @@ class Workers(DaemonTest):
         self.assertEqual(self.d.volids("bad"), [])
         self.assertEqual(self.d.volids("good"), [])
 
+    # Guarantee: availability
     def test_kill_during_a_call(self):
         pid = self.victim
         os.kill(pid, signal.SIGSTOP)
@@ -69,6 +70,7 @@ class Workers(DaemonTest):
         self.assertIn("bad", box[0].message)
         wait_until(lambda: self.d.request("GET", self.d.at("bad", "/content")).status == 200, "the next call works")
 
+    # Guarantee: availability
     def test_a_hanging_worker_is_written_off(self):
         pid = self.victim
         before = [self.timed() for _ in range(30)]
@@ -91,6 +93,7 @@ class Workers(DaemonTest):
         self.assertEqual(self.d.volids("bad"), [])
         wait_until(lambda: start_time(pid) is None, "the frozen one is killed")
 
+    # Guarantee: availability
     def test_a_start_waits_for_an_unresponsive_storage(self):
         volume = self.d.alloc("bad", vmid=100, size="1024")
         os.kill(self.victim, signal.SIGSTOP)
@@ -98,6 +101,7 @@ class Workers(DaemonTest):
         self.d.post(self.d.at("bad", "/activate"), volume=volume)
         self.assertEqual(self.d.status("bad")["state"], "active")
 
+    # Guarantee: availability
     def test_stat_and_moves_wait_for_an_unresponsive_storage(self):
         asked, leaving, arriving = (self.d.alloc(s, vmid=100 + i, size="1024") for i, s in enumerate(("bad", "bad", "good")))
         os.kill(self.victim, signal.SIGSTOP)
@@ -108,6 +112,7 @@ class Workers(DaemonTest):
             for move in moves:
                 move.result()
 
+    # Guarantee: availability
     def test_a_free_that_meets_a_stall_waits_and_looks_for_overlays_again(self):
         spare, unused, base = (self.d.alloc("bad", vmid=100, size="1024") for _ in range(3))
         run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", self.d.path(base), self.d.path("bad:100/overlay.qcow2"))
@@ -134,6 +139,7 @@ class Workers(DaemonTest):
         self.assertEqual(self.d.get("/nodes/n1/info", volume="bad:100/vm-100-disk-0.raw")["vmid"], 100)
         self.assertIn("/stores/bad/images/100/", self.d.pvesm("path", "bad:100/vm-100-disk-0.raw").out)
 
+    # Guarantee: availability
     def test_each_worker_dies_once_a_call(self):
         """However often it is killed: the daemon lives, and it works again in the end."""
         for _ in range(5):
@@ -163,6 +169,7 @@ class Crash(DaemonTest):
     """A plugin that dies in the middle of a call."""
     daemon_env = {"STORAGED_FAULTS": "dir.alloc.created=kill"}
 
+    # Guarantee: availability
     def test_only_that_call_fails(self):
         self.d.add_dir("st")
         r = self.refused(self.d.request("POST", self.d.at("st", "/content"), {"vmid": 100, "filename": "", "size": "4"}), FAILED)
@@ -190,6 +197,7 @@ class Limits(DaemonTest):
                 return f.read().rpartition(")")[2].split()[0]
         return [pid for pid in self.d.workers() if state(pid) == "T"]
 
+    # Guarantee: availability
     def test_too_many_workers_is_said(self):
         """Eight storages, four workers, of which one is kept for tasks: a call is refused only while three are busy."""
         for i in range(8):

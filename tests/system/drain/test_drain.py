@@ -136,6 +136,7 @@ class OneNode(DaemonTest):
         self.assertEqual([(m["vmid"], m["target"]) for m in plan["moves"]], [(102, "big"), (101, "small")])
         self.assertEqual([(b["vmid"], b["code"]) for b in plan["blocked"]], [(100, "space")])
 
+    # Guarantee: true-copies
     def test_volumes_that_cannot_move_come_first(self):
         fill(self.d, 100)
         self.put_file("old:iso/a.iso")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """With HA, a node lists an export of Ganesha as able to fence it only while the dry runs of all nodes succeed."""
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """The export hooks prove a fence only if the server's entries explain the node's access, and leave it no other way in.
 
 The kernel's server can't run here, so exportfs is a script that writes its table. lab_fence.py has the real one.

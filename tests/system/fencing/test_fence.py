@@ -18,6 +18,7 @@ class Fence(FenceCase):
             return subprocess.run([f"{BUILD}/pvesm", "--root", self.n1.root, "fence", "n3", *options], stdin=terminal, stdout=subprocess.PIPE,
                                   stderr=subprocess.STDOUT, text=True, timeout=120, check=False).stdout
 
+    # Guarantee: one-writer
     def test_fenced_until_it_has_rebooted(self):
         before = Path(self.server, "ganesha.conf").read_text()
         self.hook()
@@ -122,6 +123,7 @@ class Fence(FenceCase):
         self.hook("[ $# = 5 ] || exit 2; echo done")  # as the hooks of 0.2.0 do
         self.assertIn("sx: fenced by export hook: done", self.n1.d.pvesm("fence", "n3").out)
 
+    # Guarantee: one-writer
     def test_without_proof_it_is_not_fenced(self):
         for name, text in (("n1", "is this node"), ("n9", "no such node"), ("n 3", "invalid node name")):
             self.denied(text, "fence", name)

@@ -27,6 +27,7 @@ class Power(Bmc, HaCase):
     def failures(self):
         return [row["object"] for row in self.n1.d.get("/nodes/n1/problems") if row["code"] == "FENCE_DEVICE_FAILED"]
 
+    # Guarantee: access
     def test_devices_are_checked_and_keep_their_secrets(self):
         self.start_bmc()
         self.add("n3")

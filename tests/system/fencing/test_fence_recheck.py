@@ -20,6 +20,7 @@ class Recheck(FenceCase):
         """A change of storage.cfg brings the next check forward."""
         self.define(self.config + "dir: more\n\tpath /none\n\tdisable\n", "more")
 
+    # Guarantee: one-writer
     def test_a_fence_that_has_gone_is_restored_with_an_alarm(self):
         self.hook()
         self.n1.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
@@ -66,6 +67,7 @@ class Recheck(FenceCase):
         self.n1.d.stop()
         wait_until(lambda: self.node_state(on=self.n2)["state"] == "fenced", "n2 repeats the fence", 180, 1)
 
+    # Guarantee: one-writer
     def test_a_later_storage_is_covered_unless_the_fence_is_limited(self):
         self.hook()
         self.n1.d.pvesm("fence", "n3")
@@ -87,6 +89,7 @@ class Recheck(FenceCase):
         wait_until(lambda: self.node_state()["storages"][0].get("restored") and self.node_state()["state"] == "fenced", "sx is restored", 90)
         self.assertEqual((self.rows(), self.writers("sy")), ({"sx": 1}, ["n1", "n2", "n3"]))
 
+    # Guarantee: one-writer
     def test_unfence_needs_the_confirmation_only_of_a_storage_that_was_fenced(self):
         self.hook()
         self.n1.d.pvesm("fence", "n3")

@@ -18,6 +18,7 @@ from tests.lib.ha.fencecase import FenceCase
 class Watchdog(FenceCase):
     has_watchdogs = True
 
+    # Guarantee: one-writer
     def test_it_is_fed_only_while_the_cluster_answers(self):
         self.configure("fencing: auto\nfence-delay: 3600\nwatchdog-timeout: 151\n")
         self.assertIn("at most the 150 seconds", self.n1.d.pvesm("fencing", "list").out)
@@ -33,6 +34,7 @@ class Watchdog(FenceCase):
                 process.send_signal(signal.SIGCONT)
         self.wait_fed(self.n3)
 
+    # Guarantee: one-writer
     def test_a_fence_that_failed_is_announced_and_repeated(self):
         self.hook("echo Connection refused >&2; exit 1")
         self.n1.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
@@ -113,6 +115,7 @@ class TwoNodes(Split):
     quorum = "    two_node: 1"
     has_watchdogs = True
 
+    # Guarantee: one-writer
     def test_the_storage_decides_between_two_quorums(self):
         n1, n2 = self.nodes
         self.hook(on=n1)
@@ -144,6 +147,7 @@ class TwoNodes(Split):
         record.parent.mkdir(parents=True, exist_ok=True)
         record.touch()
 
+    # Guarantee: one-writer
     def test_a_lone_node_takes_no_new_lease_without_proof(self):
         n1, n2 = self.nodes
         Path(n1.pve, "corosync.conf").write_text(Path(n1.conf).read_text())
@@ -169,6 +173,7 @@ class TwoNodes(Split):
         for volume in *disks.values(), unused:
             n1.d.pvesm("activate", volume)
 
+    # Guarantee: one-writer
     def test_after_a_clean_stop_only_the_survivor_moves_disks_and_takes_unused_volumes(self):
         n1, n2 = self.nodes
         self.hold_volume(n1)
@@ -184,6 +189,7 @@ class TwoNodes(Split):
             self.denied("`pvecm expected 1`", *words, on=n2)
             n1.d.pvesm(*words)
 
+    # Guarantee: one-writer
     def test_after_a_clean_stop_the_survivor_takes_the_disks_of_a_node_unless_that_runs_0_6_0(self):
         n1, n2 = self.nodes
         self.hold_volume(n1)
@@ -344,6 +350,7 @@ class FormerMember(FenceCase):
 
 
 class LoweredVotes(Split):
+    # Guarantee: one-writer
     def test_a_minority_takes_nothing_over(self):
         volume = self.hold_volume(self.n1)
         self.n3.stop_network()
@@ -367,6 +374,7 @@ class LoweredVotes(Split):
 class Options(ClusterTest):
     together = False
 
+    # Guarantee: one-writer
     def test_each_option_that_allows_two_quorums_is_recognized(self):
         n1 = self.nodes[0]
         plain = Path(n1.conf).read_text()

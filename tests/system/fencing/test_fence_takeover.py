@@ -20,6 +20,7 @@ class Takeover(FenceCase):
         n.lose_power()
         wait_until(lambda: n.name not in self.n1.online() and self.n1.is_writable(), f"{n.name} is lost", 60)
 
+    # Guarantee: one-writer
     def test_locks_are_broken_once_their_holder_is_out_and_fenced(self):
         self.hook()
         self.n1.wait_unlocked()
@@ -51,6 +52,7 @@ class Takeover(FenceCase):
                   f'sleep 0.5; rmdir {self.tmp}/busy-$5')
         self.assertEqual(self.n1.d.pvesm("fence", "n3").out.count("fenced by export hook"), 3)
 
+    # Guarantee: one-writer
     def test_time_proves_nothing_about_a_node_that_pauses(self):
         self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n\n" + self.config, "plain")
         volumes = [self.n3.d.alloc("plain") for _ in range(3)]

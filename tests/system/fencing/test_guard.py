@@ -142,6 +142,7 @@ class Guard(ClusterTest):
         self.assertEqual(self.call("set-fenceable", fenceable=False), 0)
         self.assert_still(self.device)
 
+    # Guarantee: one-writer
     def test_crash_loop_does_not_delay_the_pause(self):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind(os.path.join(self.tmp, "notify"))

@@ -134,6 +134,7 @@ class Jobs(WithBackups, DaemonTest):
         wait_state(self.d, "current")
         self.assertEqual(self.backups(), [made])
 
+    # Guarantee: true-copies
     def test_a_job_that_does_not_do_what_it_says_prunes_nothing(self):
         old = self.make_old_backups("night", "night")
         self.d.pvesm("set", "nas", "--prune-backups", "keep-last=1")
@@ -241,6 +242,7 @@ class Jobs(WithBackups, DaemonTest):
         self.assertEqual(r.status, 400, r)
         self.assertEqual(self.d.get("/cluster/backup"), [])
 
+    # Guarantee: true-copies
     def test_pruning_keeps_the_last_good_backup(self):
         made = self.back_up()
         old, good, incomplete, damaged, future = (self.copy_to_year(made, year) for year in (2001, 2002, 2003, 2004, 2190))
@@ -258,6 +260,7 @@ class Jobs(WithBackups, DaemonTest):
         self.d.pvesm("prune-backups", "nas", "--keep-last", "1")
         self.assertEqual(self.backups(), before)
 
+    # Guarantee: true-copies
     def test_a_failure_raises_the_alarm_and_prunes_nothing(self):
         made = self.back_up()
         kept = [self.copy_to_year(made, year) for year in (2001, 2002)]

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """pvesm guest clone, with a real libvirtd. test_guest_kinds.py clones each kind of disk."""
 import contextlib
 import hashlib
@@ -192,6 +193,7 @@ class OneNode(WithBackups, DaemonTest):
 class Cluster(LibvirtCase):
     n_nodes, fencing, arguments = 3, "manual", ("--https-listen", "127.0.0.1:8006")
 
+    # Guarantee: availability
     def test_no_node_starts_the_original_until_the_cloning_node_dies(self) -> None:
         n1, n2, _ = self.nodes
         Path(self.disk).write_bytes(os.urandom(MiB))
@@ -206,6 +208,7 @@ class Cluster(LibvirtCase):
         self.wait(lambda: not n1.d.get("/cluster/work"), "the node has removed what it had copied")
         self.assertEqual((n2.d.volids("shared"), n1.has("copy")), (before, False))
 
+    # Guarantee: access
     def test_a_user_needs_rights_on_both_guests_and_on_the_storage(self) -> None:
         def clone(*form: str) -> str:
             answer = n1.call_with_token(token, "POST", "/nodes/n1/qemu/web/clone", *form)

@@ -95,6 +95,7 @@ class Freezes(WithBackups, DaemonTest):
     def was_frozen(self):
         return json.loads(self.file_of(self.back_up(), "json").read_text())["frozen"]
 
+    # Guarantee: availability
     def test_a_late_freeze_is_thawed(self):
         self.agent.hangs_in = "guest-fsfreeze-freeze"
         for words in (("guest", "backup", "web", "--storage", "nas"), ("guest", "export", "web", self.tmp + "/export"),
@@ -108,6 +109,7 @@ class Freezes(WithBackups, DaemonTest):
             wait_until(lambda words=words: self.d.pvesm(*words, check=False).rc == 0, "the command works again", PATIENCE, 0.2)
             self.assertEqual(self.agent.commands[-2:], ["freeze", "thaw"])
 
+    # Guarantee: availability
     def test_a_guest_is_thawed_when_its_crashed_agent_is_back(self):
         inbox = Inbox(self.d, self.tmp)
         alarm = "guest-frozen:web@" + self.d.get("/nodes")[0]["node"]
@@ -120,6 +122,7 @@ class Freezes(WithBackups, DaemonTest):
             self.assertEqual(self.agent.commands, ["thaw"])
             wait_until(lambda words=words: self.d.pvesm(*words, check=False).rc == 0, "the command works again", PATIENCE, 0.2)
 
+    # Guarantee: availability
     def test_a_crashed_agent_is_not_awaited_in_the_next_run_of_its_guest(self):
         backup = "guest", "backup", "web", "--storage", "nas"
         self.crash_agent_in("guest-fsfreeze-thaw", backup)

@@ -180,6 +180,7 @@ class Restores(BackupTest):
         if has_tpm:
             self.assertEqual(tpm.read_bytes(), b"sealed keys")
 
+    # Guarantee: true-copies
     def test_damage_is_found_and_nothing_is_restored_from_it(self):
         backup = self.back_up()
         image, xml = self.file_of(backup, "vdb.qcow2"), self.file_of(backup, "xml")
@@ -324,6 +325,7 @@ class Crashes(BackupTest):
         self.restart()
         self.wait_clean()
 
+    # Guarantee: true-copies
     def test_a_backup_is_whole_or_gone(self):
         complete = 0
         points = ["backup.claimed=kill", "guest.libvirt.before.export-begin=kill", "export.guest.begun=kill", "backup.writing=kill",
@@ -350,6 +352,7 @@ class Crashes(BackupTest):
         self.virsh("start", "web")
         self.back_up()
 
+    # Guarantee: true-copies
     def test_a_restore_is_whole_or_gone(self):
         def begin():
             return self.d.post("/nodes/localhost/guests/restore", volume=backup, storage="one", name="copy")

@@ -238,6 +238,7 @@ class Methods(IncrementTest):
         plain = self.back_up(compress=1)
         self.assertTrue(self.read_file(self.file_of(plain, "vdb.qcow2")) == self.saved[backup])
 
+    # Guarantee: true-copies
     def test_a_crash_at_any_step_loses_no_change(self):
         self.increment("full")
         for block, point in enumerate(("backup.claimed=kill", "guest.libvirt.before.export-begin=kill", "guest.libvirt.before.bitmap-export=kill",
@@ -251,6 +252,7 @@ class Methods(IncrementTest):
 
 @needs_libvirt
 class Freeing(IncrementTest):
+    # Guarantee: true-copies
     def test_any_backup_can_be_freed(self):
         backups = self.chain(4)
         published = {path: path.read_bytes() for path in self.dump.glob("layer-*")}
@@ -276,6 +278,7 @@ class Freeing(IncrementTest):
         self.d.pvesm("free", self.increment("full", "no-parent"))
         self.d.pvesm("guest", "verify", second)
 
+    # Guarantee: true-copies
     def test_the_parent_is_freed_during_a_backup(self):
         [parent] = self.chain(1)
         self.io("write -P 5 0 3M")
@@ -347,6 +350,7 @@ class Damage(IncrementTest):
         run("qemu-io", "-f", "qcow2", "-c", command, layer)
         self.assertEqual(layer.stat().st_size, length)
 
+    # Guarantee: true-copies
     def test_damage_to_a_layer_marks_all_that_need_it(self):
         backups = self.chain(4)
         layer = self.layers(backups[1])[-1]
@@ -455,6 +459,7 @@ class Histories(IncrementTest):
         if self.backups():
             self.d.pvesm("free", self.random.choice(self.backups()))
 
+    # Guarantee: true-copies
     def test_no_backup_is_wrong(self):
         self.random.seed(seed())
         self.use_as_second(self.second, "discard='unmap'")

@@ -31,6 +31,7 @@ class Guests(ClusterTest):
         self.n1.pvesm("activate", volid)
         return volid
 
+    # Guarantee: one-writer
     def test_a_guest_that_passes_the_check_migrates(self):
         source = QemuGuest(self, self.n1, "web", [self.path])
         counts(self.path)
@@ -55,6 +56,7 @@ class Guests(ClusterTest):
         wait_until(lambda: not self.n1.get("/cluster/migrate"), "the hand-over has ended", PATIENCE)
         self.assertIn("can migrate from n2 to n1", self.n1.pvesm("migrate", "check", "web", "--target", "n1").out)
 
+    # Guarantee: one-writer
     def test_each_disk_gets_its_reason(self):
         codes = {self.volid: None, self.disk("own"): "local", self.disk("ours", shared=1, nodes="n1"): "disabled",
                  self.disk("hidden", shared=1): "unreachable", self.disk("twin", shared=1): "different", self.n1.alloc("pool"): "lease"}
@@ -68,6 +70,7 @@ class Guests(ClusterTest):
         write_conf(self.shared, 200, "name: off\n")
         self.assertEqual(self.n2.get("/cluster/migrate/check", guest="off", target="n2")["reason"], "it is not running")
 
+    # Guarantee: availability
     def test_a_guest_whose_disk_another_node_has_used_stays_paused(self):
         def resume():
             return [row.get("reason", row["state"]) for row in self.n2.post("/nodes/n1/guests/resume")][0]

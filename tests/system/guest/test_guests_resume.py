@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Real QEMU guests that a storage has paused continue when it is back."""
 import os
 import resource
@@ -78,13 +79,16 @@ class Resume(DaemonTest):
         self.assertEqual(guest.state(), "io-error")
         guest.qmp("cont")
 
+    # Guarantee: no-lost-write
     def test_no_write_is_lost_after_a_full_storage(self):
         self.loses_no_write("web", lambda *_: self.report())
 
+    # Guarantee: no-lost-write
     def test_no_write_is_lost_by_a_skipped_guest(self):
         self.d.pvesm("guest", "policy", "set", "--skip", "web")
         self.loses_no_write("web", self.resume_by_hand)
 
+    # Guarantee: no-lost-write
     def test_no_write_is_lost_without_auto(self):
         self.d.pvesm("guest", "policy", "set", "--auto", "0")
         write_conf(self.d, 300, "name: db\n")

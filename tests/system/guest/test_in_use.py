@@ -62,6 +62,7 @@ class Copies(DaemonTest, Refusals):
         self.d.pvesm("free", self.volid, "--force")
         self.assertEqual(self.d.volids("one"), [])
 
+    # Guarantee: true-copies
     def test_a_running_guests_disk_is_not_copied(self):
         QemuGuest(self, self.d, 100, [self.d.path(self.volid)])
         self.all_refused(self.d, [("export", self.volid, "qcow2+size", self.tmp + "/out", "--with-snapshots", "1"), ("copy", self.volid, "local")],
@@ -92,11 +93,13 @@ class Rollback(DaemonTest):
         self.d.pvesm(*command)
         self.on_both("-r", "-c", "read -P 0 0 64k")
 
+    # Guarantee: true-copies
     def test_no_disk_changes_if_one_has_a_newer_snapshot(self):
         self.prepare("--snapshot-as-volume-chain", "1")
         self.d.pvesm("snapshot", "add", self.volids[1], "later")
         self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
 
+    # Guarantee: true-copies
     def test_no_disk_changes_if_one_is_on_no_storage(self):
         self.prepare()
         conf = "scsi0: {}\nscsi1: {}\n".format(*self.volids)
@@ -227,6 +230,7 @@ class Rollback(DaemonTest):
         self.on_both("-r", "-c", "read -P 0 0 64k")
         self.assertNotIn("nightly", run("qemu-img", "info", self.paths[1]).out)
 
+    # Guarantee: true-copies
     def test_no_disk_changes_if_one_is_marked_corrupt(self):
         self.prepare()
         with open(self.paths[1], "r+b") as f:
@@ -234,6 +238,7 @@ class Rollback(DaemonTest):
             f.write(b"\2")
         self.is_refused_until("corrupt", lambda: run("qemu-img", "check", "-r", "all", self.paths[1]))
 
+    # Guarantee: true-copies
     @needs_program("qemu-system-x86_64")
     def test_no_disk_changes_if_another_guest_has_one(self):
         self.prepare()
@@ -258,6 +263,7 @@ class OneNode(Refusals, DaemonTest):
         path.write_bytes(bytes(2048))
         return str(path)
 
+    # Guarantee: true-copies
     def test_a_running_guest_keeps_its_disk(self):
         self.d.pvesm("snapshot", "add", self.volid, "before")
         self.d.pvesm("activate", self.volid)
@@ -280,6 +286,7 @@ class OneNode(Refusals, DaemonTest):
         QemuGuest(self, self.d, 100, [self.path], more=["-S"], monitor=False)
         self.all_refused(self.d, changes(self.volid), "is in use by guest 100 (open file)")
 
+    # Guarantee: availability
     def test_a_hung_guest_does_not_delay_the_volumes_of_others(self):
         self.d.stop()
         self.start_daemon(env={**(self.daemon_env or {}), "STORAGED_FAULTS": "resume.look=error:5"})  # the search for paused guests connects, too
@@ -291,6 +298,7 @@ class OneNode(Refusals, DaemonTest):
         waiting = run("ss", "-Hxl", "src", guest.socket).out.split()[2]
         self.assertEqual(waiting, "0", "nobody has connected to its monitor")
 
+    # Guarantee: true-copies
     def test_all_that_a_running_guest_has_is_guarded(self):
         base, data, state, unused, unplugged = (self.d.alloc("st", 100, format="raw") for _ in range(5))
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", os.path.basename(self.d.path(base)),
@@ -314,6 +322,7 @@ class OneNode(Refusals, DaemonTest):
         QemuGuest(self, self.d, "web", [self.d.path(shared), self.d.path(own)], more=["-S"])
         self.assertEqual({g["id"]: g["running"] for g in self.d.get("/nodes/n1/guests")}, {"100": 0, "101": 1})
 
+    # Guarantee: true-copies
     def test_a_running_container_keeps_its_volumes(self):
         raw, bound = self.d.alloc("st", 200, format="raw"), self.d.alloc("st", 201, size=0, format="subvol")
         self.conf(f"rootfs: {raw}\nmp0: {self.d.path(bound)}/data,mp=/data\n", 200, kind="lxc")
@@ -331,6 +340,7 @@ class OneNode(Refusals, DaemonTest):
         QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         self.all_refused(self.d, changes(alias), "is in use by guest 100 (virtio0)")
 
+    # Guarantee: true-copies
     def test_a_disk_is_known_by_its_inode(self):
         top = self.path.split("/images/")[0]
         for name in ("first", "second"):
@@ -345,6 +355,7 @@ class OneNode(Refusals, DaemonTest):
         run("mount", "--bind", top, self.tmp + "/first")
         self.all_refused(self.d, [("free", first), ("deactivate", first)], "is in use by guest 100")
 
+    # Guarantee: availability
     def test_a_storage_that_hangs_does_not_stop_the_others(self):
         nas = self.d.add_dir("nas", content="backup")
         other = self.d.alloc("st", 101)
@@ -422,6 +433,7 @@ class OneNode(Refusals, DaemonTest):
             fs.lookup_error = errno.ENOENT
             self.d.pvesm("free", base)
 
+    # Guarantee: true-copies
     def test_a_stopped_guest_follows_a_rename_and_a_template(self):
         conf = self.conf(f"name: web\nvirtio0: {self.volid},size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n")
         self.d.pvesm("rename", self.volid, "--vmid", "100", "--name", "vm-100-boot.qcow2")
@@ -445,6 +457,7 @@ class OneNode(Refusals, DaemonTest):
             self.start_daemon()
         wait_until(lambda: not list(pathlib.Path(self.d.root).glob("var/lib/storaged/renames/*")), "the recovery", 60)
 
+    # Guarantee: true-copies
     def test_a_stopped_guest_follows_an_interrupted_rename(self):
         conf = self.conf(f"virtio0: {self.volid}\n")
         self.d.alloc("st", 300, format="qcow2")
@@ -459,6 +472,7 @@ class OneNode(Refusals, DaemonTest):
                               meanwhile=lambda: self.conf("virtio0: st:300/vm-300-disk-0.qcow2\n", 300))
         self.assertEqual(conf.read_text(), f"virtio0: {self.volid}\n")
 
+    # Guarantee: true-copies
     def test_a_stopped_guest_follows_the_size(self):
         text = f"virtio0: {self.volid},size=%s,ssd=1\nvirtio1: st:100/vm-100-disk-9.raw,size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n"
         conf = self.conf(text % "1M")
@@ -473,6 +487,7 @@ class OneNode(Refusals, DaemonTest):
             self.d.put(self.d.at("st", "/resize"), volume=self.volid, size="+1M", sync=1, **params)
             self.assertEqual(conf.read_text(), text % "1G")
 
+    # Guarantee: true-copies
     def test_a_size_that_cannot_follow_warns_or_refuses(self):
         text = f"lock: backup\nvirtio0: {self.volid},size=1M\n"
         conf = self.conf(text)
@@ -509,6 +524,7 @@ class OneNode(Refusals, DaemonTest):
                                 (("set", "st", "--disable"), [here, there]), (("remove", "st"), [here, there])):
             self.assertEqual(self.d.pvesm(*words).err, "".join(warnings), words)
 
+    # Guarantee: true-copies
     def test_what_cannot_follow_refuses(self):
         self.d.add_dir("other")
         renames = [("rename", self.volid, "--vmid", "300"), ("template", self.volid), ("move", self.volid, "other")]
@@ -525,6 +541,7 @@ class OneNode(Refusals, DaemonTest):
         self.conf("name: vm-100-disk-0.qcow2\n#was vm-100-disk-0.qcow2\nnet0: virtio=BC:24:11:00:00:01\n")
         self.d.pvesm(*renames[0])
 
+    # Guarantee: true-copies
     def test_a_layer_of_a_stopped_guest_stays(self):
         self.d.pvesm("snapshot", "add", self.volid, "before")
         self.d.add_dir("other")
@@ -566,6 +583,7 @@ class OneNode(Refusals, DaemonTest):
         os.unlink(overlay)
         self.d.pvesm("resize", volid, "+4M")
 
+    # Guarantee: true-copies
     def test_the_guests_of_a_stopped_libvirtd_keep_their_volumes(self):
         def store(name, text):
             path = pathlib.Path(self.root, name + ".xml")
@@ -606,6 +624,7 @@ class OneNode(Refusals, DaemonTest):
     def findings(self):
         return [(r["code"], r["severity"], r["summary"]) for r in self.d.get("/nodes/n1/doctor") if r["check"] == "guests"]
 
+    # Guarantee: no-lost-write
     def test_a_guest_on_the_file_of_a_snapshot_keeps_it(self):
         self.d.add_dir("chain", snapshot_as_volume_chain=1)
         volid = self.d.alloc("chain", 101, format="qcow2")
@@ -649,6 +668,7 @@ class OneNode(Refusals, DaemonTest):
             ("GUEST_VOLUME_MISSING", "error", f"guest 100 has '{self.volid}' as scsi0, but there is no such volume"),
             ("GUEST_VOLUME_MISSING", "warning", "guest 100 has 'gone:vm-100-disk-0' as unused0, but there is no such volume")])
 
+    # Guarantee: true-copies
     def test_doctor_reports_a_running_guest_without_its_lease(self):
         self.d.pvesm("set", "st", "--shared", "1")
         QemuGuest(self, self.d, "web", [self.path], more=["-S"])
@@ -683,6 +703,7 @@ class Cluster(Refusals, ClusterTest):
         self.volid = self.n1.alloc("pool", 100, format="qcow2")
         self.path = self.n1.path(self.volid)
 
+    # Guarantee: true-copies
     def test_a_guest_on_another_node_needs_no_lease(self):
         self.n1.pvesm("snapshot", "add", self.volid, "before")
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n2")
@@ -702,6 +723,7 @@ class Cluster(Refusals, ClusterTest):
         self.n1.pvesm("activate", self.volid)
         self.n1.pvesm("snapshot", "rollback", self.volid, "before")
 
+    # Guarantee: true-copies
     def test_a_node_that_cannot_be_asked_means_no(self):
         other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n3")
@@ -721,6 +743,7 @@ class Cluster(Refusals, ClusterTest):
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.n1.path(base), self.path)
         self.all_refused(self.n1, [("free", base)], "guest 100 (backing file of virtio0) on node n3")
 
+    # Guarantee: availability
     def test_the_record_of_a_silent_node_answers_for_it(self):
         self.n1.pvesm("snapshot", "add", self.volid, "before")
         free = [self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)]
@@ -750,6 +773,7 @@ class Cluster(Refusals, ClusterTest):
         record.write_text(json.dumps({**json.loads(record.read_text()), "boot": "an-earlier-one"}))
         self.all_refused(self.n1, [("free", self.n1.alloc("pool", 104))], "can't list the guests of node n3")
 
+    # Guarantee: true-copies
     def test_leases_follow_a_guest_without_a_hook(self):
         def holders():
             return [r["node"] for r in self.n1.get(self.n1.at("pool", "/holders"), volume=self.volid) if r["what"] == "lease"]
@@ -779,6 +803,7 @@ class Cluster(Refusals, ClusterTest):
         note.write_text(json.dumps({"leases": {self.volid: since}, "has-run": True}))
         self.n1.pvesm("activate", self.volid)
 
+    # Guarantee: true-copies
     def test_a_migration_is_not_ended_under_the_running_guest(self):
         self.n1.pvesm("activate", self.volid)
         guest = QemuGuest(self, self.n1, 100, [self.path], monitor=False)

@@ -56,6 +56,7 @@ class Awareness(HaCase):
         self.refuses("whose node is down", "move", volume, "other")
         self.assertTrue(os.path.exists(self.guests["web"]))
 
+    # Guarantee: one-writer
     def test_a_stopped_guest_keeps_its_storage(self):
         self.write_ha("resources.cfg", f"unit: web\n\tstate stopped\n\tvolumes {self.make_unit('web')}\n")
         self.wait(lambda: self.record("web").get("owner") == "n1", "n1 owns the guest")
@@ -67,6 +68,7 @@ class Awareness(HaCase):
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "ignored")
         self.n1.d.pvesm("remove", "shared")
 
+    # Guarantee: one-writer
     def test_a_restore_keeps_the_storage_and_takes_the_lock(self):
         backup, lock = os.path.join(self.tmp, "pve.tar.gz"), Path(self.n2.pve, "priv/lock/storaged-ha")
         self.write_ha("groups.cfg", "group: old\n\tnodes n1\n")
@@ -86,6 +88,7 @@ class Awareness(HaCase):
         self.wait(lambda: self.node_record(self.n1).get("state") == "up", "HA is in use")
         self.refuses("storage 'late' is in use by guest unit:web", "config", "restore", backup)
 
+    # Guarantee: one-writer
     def test_a_removal_does_not_wait_for_a_held_lock(self):
         def take_lock():
             return run("mkdir", f"{self.n2.pve}/priv/lock/storaged-ha", check=False).rc == 0

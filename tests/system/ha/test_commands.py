@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """ha-manager in a cluster with running guests: each command of the manual's HA pages as it is printed, with units for its libvirt guests."""
 import os
 import re

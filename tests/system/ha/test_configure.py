@@ -71,6 +71,7 @@ class Configure(AccessTest):
         self.assertEqual([self.d.get(f"{HA}/{what}") for what in ("groups", "rules")], [[], []])
         self.assertEqual([row["sid"] for row in self.d.get(f"{HA}/resources")], ["unit:db.service", "vm:100"])
 
+    # Guarantee: one-writer
     def test_bad_input_changes_nothing(self):
         self.ha("groupadd", "near", "--nodes", "n1")
         self.ha("set", "100", "--group", "near")
@@ -125,6 +126,7 @@ class Configure(AccessTest):
             for method in ("GET", "PUT", "DELETE"):
                 self.assertIn(text, self.refused(client.request(method, f"{HA}/{path}"), 500).message)
 
+    # Guarantee: one-writer
     def test_a_damaged_record_does_not_prevent_a_removal(self):
         record = self.pve / "priv/storaged/ha/nodes/n1.json"
         record.parent.mkdir(parents=True, exist_ok=True)
@@ -133,6 +135,7 @@ class Configure(AccessTest):
         self.ha("remove", "100")
         self.assertNotIn("vm: 100", self.files()["resources.cfg"])
 
+    # Guarantee: one-writer
     def test_reading_needs_audit_and_changing_console(self):
         nobody, auditor, admin = self.account("nn", "/storage PVEAdmin"), self.account("au", "/ PVEAuditor"), self.account("ad", "/ PVESysAdmin")
         admin.post(f"{HA}/groups", group="g", nodes="n1")
@@ -189,6 +192,7 @@ class Configure(AccessTest):
         (self.pve / "ha/rules.cfg").write_text("".join(f"node-affinity: {name}\n\tresources vm:100\n\tnodes n1,n9\n\n" for name in "ab"))
         self.assertRegex(self.ha("rules", "list").out, r"partly in use +a .*\n.*ignored \(conflicts\) +b ")
 
+    # Guarantee: one-writer
     def test_beside_proxmox_nothing_is_written(self):
         self.d.stop()
         Path(self.root, "usr/bin").mkdir(parents=True, exist_ok=True)

@@ -52,6 +52,7 @@ class Case(HaCase):
 
 
 class Faults(Case):
+    # Guarantee: one-writer
     def test_the_guests_of_a_dead_node_start_elsewhere_with_both_proofs(self):
         self.add_guests(web=self.n3, db=self.n3, mail=self.n2)
         if self.manager() is self.n3:
@@ -89,6 +90,7 @@ class Faults(Case):
         self.wait_up(self.n3)
         self.assertEqual((self.n3.starts_of("web"), self.resets), (1, []))
 
+    # Guarantee: one-writer
     def test_a_dead_manager_is_replaced_and_its_locks_are_broken(self):
         self.add_guests(a=self.n1, b=self.n2, c=self.n3)
         dead = self.manager()
@@ -135,6 +137,7 @@ class Faults(Case):
         self.wait(lambda: "nodes/n3.json: the cluster lock for it was lost" in self.n1.d.log, "n1's old decision is refused")
         self.assertEqual((self.node_record(self.n3), self.record("web")["owner"]), (record, "n2"))
 
+    # Guarantee: one-writer
     def test_a_node_that_is_cut_off_is_paused_and_never_thaws_what_was_replaced(self):
         self.add_guests(has_volume=False, web=self.n3)
         old = self.n3.pid_of("web")
@@ -150,12 +153,14 @@ class Faults(Case):
         self.wait_up(self.n3)
         self.assertEqual(self.n3.starts_of("web"), 1)
 
+    # Guarantee: one-writer
     def test_a_node_that_is_cut_off_is_reset_if_its_storage_cannot_fence(self):
         self.add_guests(web=self.n3)
         self.n3.stop_network()
         self.wait_runs("web", self.n1, self.n2)
         self.assertEqual(self.resets, ["n3"])
 
+    # Guarantee: one-writer
     def test_a_split_of_all_nodes_only_pauses_the_guests(self):
         self.add_guests(has_volume=False, a=self.n1, b=self.n2, c=self.n3)
         pids = [n.pid_of(name) for n, name in zip(self.nodes, "abc")]
@@ -183,6 +188,7 @@ class Faults(Case):
             n.start_network()
         self.assertEqual((self.wait_runs("web", self.n1).pid_of("web"), self.resets), (pid, []))
 
+    # Guarantee: one-writer
     def test_storaged_may_be_killed_at_each_step_of_a_failover(self):
         self.add_guests(a=self.n3, b=self.n3)
         self.n2.d.stop()  # so that n1 is the manager each time
@@ -205,6 +211,7 @@ class Faults(Case):
             self.assertEqual(self.n1.starts_of(name) + self.n2.starts_of(name), 1)
         self.assertEqual(self.resets, [])
 
+    # Guarantee: availability
     def test_a_node_that_fails_three_times_in_an_hour_stays_in_maintenance(self):
         self.add_guests(web=self.n3)
         self.write_ha("groups.cfg", "group: on-n3\n\tnodes n3\n\trestricted 1\n")  # or nobody would wait for it
@@ -238,6 +245,7 @@ class ShortOutage(Case):
         Path(self.n1.pve, "priv/storaged/ha/beats/n3.json").write_text('{"usec": 1, "boot": "b", "manager": 0, "version": 1}')  # as 0.3.0 does
         self.wait(lambda: all(text != before[n] for n, text in read_files().items()), "both store theirs again")
 
+    # Guarantee: availability
     def test_a_node_releases_the_locks_that_it_has_left_behind_and_no_others(self):
         def take(n, *names):
             for name in names:
@@ -278,6 +286,7 @@ class ShortOutage(Case):
         beats = set()
         self.wait(lambda: beats.add(self.last_beat(self.n1)) or len(beats) > 2, "n1 has held an election")
 
+    # Guarantee: one-writer
     def test_a_manager_that_was_cut_off_leaves_its_successor_in_office(self):
         self.add_guests(web=self.n3)
         for n in self.others(self.n1):
@@ -291,6 +300,7 @@ class ShortOutage(Case):
         self.bring_n1_back()
         self.assertIsNot(self.manager(), self.n1)
 
+    # Guarantee: one-writer
     def test_a_node_that_was_cut_off_leaves_the_manager_in_office(self):
         self.add_guests(web=self.n3)
         self.n1.d.stop()
@@ -439,6 +449,7 @@ class Outages(Case):
         self.assertIn("fencing disarming, node", other.pvesm("ha", "status").out)
         other.pvesm("fencing", "set", "--mode", "manual")
 
+    # Guarantee: one-writer
     def test_a_silent_node_and_disarmed_ha_are_one_problem_each(self):
         def told():
             return self.n1.d.pvesm("doctor", "--all", "--human", check=False).out
@@ -494,6 +505,7 @@ class Outages(Case):
 
 
 class Requests(Case):
+    # Guarantee: one-writer
     def test_failed_starts_end_in_the_state_error_and_fence_nobody(self):
         self.add_guests(web=self.n1)
         self.write_ha("groups.cfg", "group: on-n1\n\tnodes n1,n2\n\trestricted 1\n")
@@ -541,6 +553,7 @@ class Requests(Case):
         self.ha("crm-command", "node-maintenance", "disable", "n2")
         self.wait_runs("web", self.n2)
 
+    # Guarantee: one-writer
     def test_nothing_is_recovered_or_reset_while_ha_is_disarmed(self):
         self.add_guests(web=self.n3)
         pid = self.n3.pid_of("web")
@@ -569,6 +582,7 @@ class Requests(Case):
         self.wait(lambda: self.n3.watchdog.stat().st_size > size + self.watchdog_s, "the watchdog is fed beyond its timeout")
         self.assertEqual(self.resets, [])
 
+    # Guarantee: one-writer
     def test_a_resource_can_be_removed_in_any_state(self):
         self.add_guests(runs=self.n1, stopped=self.n1, broken=self.n2, lost=self.n3)
         pid = self.n1.pid_of("runs")

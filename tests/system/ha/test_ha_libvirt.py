@@ -82,6 +82,7 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("qemu-monitor-command", "web", "--hmp", "o /b 0x443 0xe")  # starts its watchdog
         self.wait(lambda: "libvirt has halted it" in str(self.n1.d.get("/nodes/n1/problems")), "a halted guest is reported")
 
+    # Guarantee: availability
     def test_what_other_nodes_lack_is_reported_and_uses_no_try(self):
         run("ip", "-n", "n1", "link", "add", "vlan20", "up", "type", "bridge")
         self.add()
@@ -116,6 +117,7 @@ class Libvirt(LibvirtCase):
         run("ip", "-n", "n2", "link", "add", "vlan20", "up", "type", "bridge")
         self.wait_runs("web", self.n2)
 
+    # Guarantee: availability
     def test_a_volume_that_appears_late_costs_neither_autostart_nor_ha_a_try(self):
         away = self.disk + ".away"
         self.n1.virsh("autostart", "web")
@@ -134,6 +136,7 @@ class Libvirt(LibvirtCase):
         os.rename(away, self.disk)
         self.wait_runs("web", *self.nodes)
 
+    # Guarantee: availability
     def test_a_lock_of_virtlockd_uses_no_try(self):
         space = Path(self.tmp, "lockspace")
         space.mkdir()
@@ -423,6 +426,7 @@ class Libvirt(LibvirtCase):
         self.n2.lose_power()
         self.wait_only_on(self.wait_runs("web", self.n1, self.n3))
 
+    # Guarantee: no-lost-write
     def test_a_failover_does_not_boot_the_disk_below_an_unpublished_overlay(self):
         self.add()
         self.n1.wait_unlocked()
@@ -468,6 +472,7 @@ class Libvirt(LibvirtCase):
         os.utime(self.disk, (1, 1))  # as if it had not been written to since
         self.wait_runs("web", *(n for n in self.nodes if n.is_on))
 
+    # Guarantee: no-lost-write
     def test_a_failover_does_not_boot_an_overlay_after_an_unpublished_commit(self):
         self.add()
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
@@ -492,6 +497,7 @@ class Libvirt(LibvirtCase):
         self.assertEqual(self.running("web"), [])
         return next(n for n in self.nodes if n.name == self.record("web")["owner"])
 
+    # Guarantee: no-lost-write
     def test_a_failover_does_not_boot_the_source_of_an_unpublished_blockcopy(self):
         second = self.n1.d.path(self.n1.d.alloc("shared", 100, size="1M"))
         self.n1.virsh("attach-disk", "web", second, "vdb", "--config")
@@ -510,6 +516,7 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.n1.runs("web"), "n1 knows the answer, whatever other guests have written")
         self.assertIn(str(copy), self.n1.virsh("domblklist", "web").out)
 
+    # Guarantee: no-lost-write
     def test_a_failover_waits_for_the_administrator_after_a_blockcopy_to_anywhere(self):
         self.add()
         copy = Path(self.tmp, "local.raw")
@@ -729,6 +736,7 @@ class Libvirt(LibvirtCase):
         self.n1.power_on()
         self.wait_runs("web", self.n1)
 
+    # Guarantee: no-lost-write
     def test_a_storage_that_hangs_holds_back_only_the_guest_of_a_silent_node(self):
         self.n1.d.post("/storage", type="dir", storage="slow", path=self.dead.path, shared=1, content="images", force=1)
         self.add()
@@ -1003,6 +1011,7 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait_runs("web", self.n2, self.n3)
 
+    # Guarantee: one-writer
     def test_an_edit_of_the_resources_never_costs_a_definition(self):
         self.add()
         pid, definition = self.n1.pid_of("web"), Published(self.n2)
@@ -1046,6 +1055,7 @@ class Libvirt(LibvirtCase):
         self.wait_runs("web", self.n1)
         self.wait_only_on(self.n1)
 
+    # Guarantee: one-writer
     def test_another_guest_of_the_same_name_is_left_alone_and_its_node_avoided(self):
         def is_reported():
             return any(row["code"] == "HA_NAMESAKE" for row in self.n3.d.get("/nodes/n3/problems"))
@@ -1183,6 +1193,7 @@ class Libvirt(LibvirtCase):
         self.assertIn("edited", heir.virsh("desc", "web").out)
         self.wait_runs("web", heir)
 
+    # Guarantee: one-writer, no-lost-write
     def test_a_failover_follows_an_unwatched_blockcopy_of_an_ignored_guest(self):
         self.release_by("set", "vm:web", "--state", "ignored")
         copy = self.copy_by_hand()
@@ -1190,6 +1201,7 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.assert_fails_over_to(copy)
 
+    # Guarantee: one-writer, no-lost-write
     def test_a_failover_follows_an_unwatched_blockcopy_while_ha_was_disarmed(self):
         self.release_by("crm-command", "disarm-ha", "ignore")
         copy = self.copy_by_hand()
@@ -1197,6 +1209,7 @@ class Libvirt(LibvirtCase):
         self.ha("crm-command", "arm-ha")
         self.assert_fails_over_to(copy)
 
+    # Guarantee: one-writer
     def test_a_failover_follows_an_unwatched_move_during_a_typo(self):
         self.add_storage("other")
         self.add()
@@ -1210,6 +1223,7 @@ class Libvirt(LibvirtCase):
         self.write_ha("resources.cfg", "vm: web\n")
         self.assert_fails_over_to(moved)
 
+    # Guarantee: one-writer, no-lost-write
     def test_a_failover_waits_after_an_unwatched_blockcopy_that_no_record_shows(self):
         self.release_by("set", "vm:web", "--state", "ignored")
         before = Published(self.n2).path().read_text()
@@ -1230,6 +1244,7 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.record("web").get("guarded"), "it is guarded")
         self.wait_only_on(self.n2)
 
+    # Guarantee: availability
     def test_a_start_that_keeps_waiting_goes_to_another_node(self):
         self.add()
         self.n2.d.stop()

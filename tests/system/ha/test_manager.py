@@ -26,6 +26,7 @@ class Manager(FenceCase):
     def report(self, node, **row):
         self.put("reports/" + node, boot="b", storages=["sx"], resources=[{"id": "vm:web", **row}])
 
+    # Guarantee: one-writer
     def test_a_guest_leaves_a_dead_manager_only_with_both_proofs(self):
         guest = "guests/vm%3Aweb"
         self.assertFalse(Path(self.n2.pve, "priv/storaged/ha").exists(), "without resources nothing is written")

@@ -61,6 +61,7 @@ class Prediction(Case):
         copy.write_text(copy.read_text().replace("</devices>", disk + "</devices>"))
         self.wait(lambda: "no active pool 'vms'" in self.n2.d.pvesm("ha", "plan", "--fail", "n1").out, "the plan names it")
 
+    # Guarantee: availability
     def test_commands_say_that_they_end_a_failover(self):
         d, lost = self.n1.d, "vm:web can then no longer fail over"
         self.add()
@@ -113,6 +114,7 @@ class Prediction(Case):
         self.ha("remove", name)
         self.assertEqual(self.witness().d.get("/cluster/ha/resources"), [])
 
+    # Guarantee: one-writer
     def test_a_volume_of_libvirts_pool_starts_migrates_and_fails_over(self):
         def named(n):
             return [row["action"] for row in n.d.get(f"/nodes/{n.name}/doctor") if row["code"] == "GUEST_POOL_VOLUME"]
@@ -248,6 +250,7 @@ class MixedReleases(Case):
         xml.write_text(re.sub(r"type='raw' (cache='none'/><source file=)'[^']*'", rf"type='qcow2' \1'{self.disk}'", text))
         n.virsh("define", xml)
 
+    # Guarantee: one-writer
     def test_a_guest_migrates_in_both_directions_with_its_snapshots(self):
         self.define_q35(self.n1)
         self.assertIn("itco", self.n1.virsh("dumpxml", "web").out)
@@ -260,6 +263,7 @@ class MixedReleases(Case):
         self.assertEqual([n.name for n in self.nodes if n.has("web")], ["n3"])
         self.assertEqual(self.n1.d.get("/nodes/n1/guests/migrations"), [])
 
+    # Guarantee: one-writer, availability
     def test_a_guest_fails_over_unless_the_plan_says_otherwise(self):
         self.define_q35(self.n1)
         self.ha("add", "vm:web")

@@ -43,6 +43,7 @@ class SetupCase(ClusterTest):
 
 
 class ThreeNodes(SetupCase):
+    # Guarantee: one-writer
     def test_each_hazard_is_refused_with_its_reason(self):
         _, n2, n3 = self.start_all()
         self.wait_reachable(*self.nodes)
@@ -65,6 +66,7 @@ class ThreeNodes(SetupCase):
         n3.d.stop()
         self.assert_refused("node 'n3' does not answer", ("HA_NODE_UNKNOWN", "n3"))
 
+    # Guarantee: one-writer
     def test_an_older_release_is_refused(self):
         old = too_old_release()
         self.write("cluster.cfg", "fencing: auto\n")
@@ -104,6 +106,7 @@ class TwoNodes(SetupCase):
     n_nodes = 2
     quorum = "    two_node: 1"
 
+    # Guarantee: one-writer
     def test_two_node_is_refused(self):
         self.write("cluster.cfg", "fencing: auto\n")
         for n in self.nodes:
@@ -118,6 +121,7 @@ class QuorumDevice(SetupCase):
     n_nodes = 2
     quorum = Witness.CONF
 
+    # Guarantee: one-writer
     def test_the_watchdog_must_outlast_the_device(self):
         witness = Witness(self)
         self.addCleanup(witness.end)

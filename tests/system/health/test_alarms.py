@@ -260,6 +260,7 @@ class WithoutTarget(DaemonTest):
     def jobs(self):
         return [job["name"].split()[0] for job in self.d.get("/nodes/n1/workers")["jobs"]]
 
+    # Guarantee: availability
     def test_alarms_are_raised_logged_and_ended(self):
         self.start("\tinterval 1\n")
         wait_until(lambda: self.alarms() == ["storage-full:st@n1"], "the alarm is raised")
@@ -267,6 +268,7 @@ class WithoutTarget(DaemonTest):
         os.unlink(self.path + "/filler")
         wait_until(lambda: not self.alarms(), "the alarm ends")
 
+    # Guarantee: availability
     def test_the_first_round_leaves_the_start_to_the_guests(self):
         self.start("\tinterval 3600\n")
         wait_until(lambda: "monitor" not in self.jobs(), "the settings are read")
@@ -274,6 +276,7 @@ class WithoutTarget(DaemonTest):
         run_round(self.d)
         self.assertEqual(self.alarms(), ["storage-full:st@n1"])
 
+    # Guarantee: availability
     def test_a_round_postpones_the_health_checks_of_a_busy_storage(self):
         self.start("\tinterval 3600\n", env={"STORAGED_FAULTS": "dir.alloc.created=stop@1"})
         replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")

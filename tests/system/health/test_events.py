@@ -132,6 +132,7 @@ class OneNode(DaemonTest):
 class Rights(DaemonTest):
     daemon_args = HTTPS_ARGS
 
+    # Guarantee: access
     def test_only_what_the_user_may_see(self):
         self.refused(Https(self.d).request("GET", "/events"), 401)
         rights = {"/storage/mine": "PVEDatastoreUser", "/vms/100": "PVEVMAdmin", "/storage/last": "PVEAuditor"}
@@ -160,6 +161,7 @@ class Rights(DaemonTest):
         events.expect("bye", reason="unauthorized")
         self.assertIsNone(events.read())
 
+    # Guarantee: access
     def test_the_stream_ends_with_its_ticket(self):
         clock = Clock(self.tmp)
         self.d.stop()

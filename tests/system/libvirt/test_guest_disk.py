@@ -177,6 +177,7 @@ class OneNode(WithLibvirt, DaemonTest):
         self.start()
         self.domain_runs_on(self.volid)
 
+    # Guarantee: one-writer
     def test_the_lease_comes_first_and_a_crash_loses_no_data(self):
         def crash_at(point, *words):
             self.d.kill()
@@ -205,6 +206,7 @@ class OneNode(WithLibvirt, DaemonTest):
 class TwoNodes(LibvirtCase):
     n_nodes, fencing, arguments = 2, "manual", ("--https-listen", "127.0.0.1:8006")
 
+    # Guarantee: one-writer
     def test_the_commands_find_the_guests_node_and_refuse_a_volume_that_another_node_holds(self):
         n1, n2 = self.nodes
         n1.virsh("start", "web")
@@ -228,6 +230,7 @@ class TwoNodes(LibvirtCase):
                 disks = target.virsh("domblklist", "web").out
                 self.assertEqual([v for v in n1.d.volids("shared") if n1.d.path(v) not in disks], [], added)
 
+    # Guarantee: access
     def test_a_user_needs_rights_on_the_guest_and_on_the_storage(self):
         def ann(method, path, *form):
             return self.n1.call_with_token(token, method, "/nodes/n1/qemu/web/disks" + path, *form)

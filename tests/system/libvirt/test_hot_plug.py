@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """A disk that `virsh` has plugged into a guest is taken away again if it is unsafe there, and only then."""
 import pathlib
 import xml.etree.ElementTree as ET

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
 import contextlib
@@ -483,6 +484,7 @@ class Libvirt(ClusterTest):
         n1.start()
         wait_until(n1.quorate, "n1 is back")
 
+    # Guarantee: no-lost-write
     def test_a_block_job_whose_end_is_unknown_holds_the_guest_back(self):
         n1, stored, copy = self.n1, self.start_defined(), self.tmp + "/copy.img"
         record, = pathlib.Path(n1.root, "var/lib/storaged/guest-runs").iterdir()

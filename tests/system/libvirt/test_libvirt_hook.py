@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """hooks/libvirt/qemu, called as libvirt calls it, on two nodes that share a cluster directory and a storage."""
 import json
 import os

@@ -19,6 +19,7 @@ def refusal(daemon, *words):
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and Corosync")
 class Nodes(ClusterTest):
+    # Guarantee: upgrades
     def test_old_and_missing_nodes_are_refused(self):
         n1, n2, n3 = self.nodes
         for n in self.nodes:

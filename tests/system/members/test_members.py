@@ -43,6 +43,7 @@ class Votes(MachinesTest):
         n1.service("stop", "corosync")
         self.pvecm_refused(n1, "status", "Corosync does not answer", rc=1)
 
+    # Guarantee: availability
     def test_lost_node_is_removed_with_the_quorum_device(self):
         n1, n2 = self.form_cluster(device=True)
         wait_until(lambda: n1.d.get("/cluster/status")[0].get("qdevice") == 1, "the device counts")
@@ -57,6 +58,7 @@ class Votes(MachinesTest):
         self.pvecm_refused(n1, f"addnode n2 --link0 {n2.ip}", "run pvecm add there")
         self.assertTrue(n1.is_writable())
 
+    # Guarantee: availability
     def test_quorum_device_with_certificates(self):
         n1, n2 = self.form_cluster()
         n1.d.stop()

@@ -220,6 +220,7 @@ class Growing(MachinesTest):
 
 
 class TwoReleases(MachinesTest):
+    # Guarantee: upgrades
     def test_a_node_that_is_older_than_all_members_is_refused(self):
         n1, n2, _ = self.nodes
         n1.boot()
@@ -244,6 +245,7 @@ class TwoReleases(MachinesTest):
         n2.pvecm("create", "old")
         self.pvecm_refused(n3, f"add --token {n2.token()}", refusal)
 
+    # Guarantee: upgrades
     def test_both_releases_join_while_a_member_has_the_older_one(self):
         n1, n2, n3 = self.nodes
         n1.boot(build=previous_release())

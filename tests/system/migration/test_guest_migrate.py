@@ -38,6 +38,7 @@ class GuestMigrate(Migrating):
         self.assertNotEqual(r.rc, 0, repr(r))
         self.assertIn(text, r.out + r.err)
 
+    # Guarantee: one-writer
     def test_a_guest_moves_offline_and_online(self):
         n1, n2 = self.n1, self.n2
         self.add_guest()
@@ -129,6 +130,7 @@ class GuestMigrate(Migrating):
         self.n1.d.pvesm("guest", "snapshot", "add", "web", "before")
         return second
 
+    # Guarantee: true-copies
     def test_checkpoints_end_on_all_disks_if_one_has_lost_its_bitmaps(self):
         second = self.add_guest_with_snapshot()
         self.virsh(self.n1, "start", "web")
@@ -169,6 +171,7 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(node)
         return capture.read_bytes(), log
 
+    # Guarantee: one-writer
     def test_datacenter_cfg_is_obeyed_and_options_override_it(self):
         run("ip", "-n", "n1", "link", "add", "eth1", "type", "veth", "peer", "name", "eth1", "netns", "n2")
         for n in self.nodes:
@@ -245,6 +248,7 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(self.n1, "db")
         self.assertEqual(self.states("idle"), ["", "shut off"])
 
+    # Guarantee: access
     def test_only_permitted_guests_move(self):
         run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
         self.n1.d.stop()
@@ -310,6 +314,7 @@ class GuestMigrate(Migrating):
 
 
 class ColdStart(Migrating):
+    # Guarantee: availability
     def test_guests_start_once_in_order_with_quorum_and_storage(self):
         n1, n2, libvirtd = self.n1, self.n2, self.libvirtds[self.n1]
         late = os.path.join(self.tmp, "late")

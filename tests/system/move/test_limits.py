@@ -97,6 +97,7 @@ class Limits(AccessTest):
         self.assertTrue(pathlib.Path(self.d.path(self.d.done(upid))).read_bytes() == DATA)
         self.cli_refused(self.d.pvesm("task", "limit", upid, 5, check=False), text="has ended")
 
+    # Guarantee: access
     def test_exceeding_a_limit_takes_the_privilege_to_change_it(self):
         self.d.put("/storage/one", bwlimit="default=5")
         self.datacenter("default=3")

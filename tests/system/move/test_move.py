@@ -55,6 +55,7 @@ class Stopped(Case):
         self.assertIn("cloud-init", self.failure(self.begin(volume, "bb")))
         self.assertEqual((self.d.volids("bb"), self.marks()), ([other], {}))
 
+    # Guarantee: no-lost-write
     def test_snapshots_go_along(self):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
         volume = self.disk("aa", "qcow2")
@@ -64,6 +65,7 @@ class Stopped(Case):
             self.has_states(volume, states)
         self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 9 * MiB, "snapshots share what has not changed")
 
+    # Guarantee: no-lost-write
     def test_an_internal_snapshot_that_is_larger_than_its_volume_is_not_cut_off(self):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
         volume = self.disk("aa", "qcow2")
@@ -83,6 +85,7 @@ class Stopped(Case):
         grown = small + bytes(4 * MiB)
         self.has_states(self.move(volume, "chain"), {"small": grown, "large": large, None: grown})
 
+    # Guarantee: no-lost-write
     def test_snapshots_are_dropped_only_on_request(self):
         volume = self.disk("aa", "qcow2")
         data = self.snapshots(volume)[None]
@@ -112,6 +115,7 @@ class Stopped(Case):
         self.assertIn("may be the only copy", self.d.pvesm("move", volume, "bb", "--delete", "1", check=False).err)
         self.assertEqual(self.d.volids("aa"), [volume])
 
+    # Guarantee: no-lost-write
     def test_repeated_move_keeps_a_template_whose_copy_was_replaced(self):
         base = self.d.pvesm("template", self.disk("aa")).out.strip()
         copy = self.move(base, "bb")
@@ -136,6 +140,7 @@ class Stopped(Case):
         pathlib.Path(self.d.path("aa:iso/x.iso")).write_text("another")
         self.assertIn("exists already", self.failure(self.begin("aa:iso/x.iso", "bb")))
 
+    # Guarantee: no-lost-write
     def test_overlay_and_its_backing_file_stay(self):
         below = self.disk("aa", "qcow2")
         above = below.replace("disk-0", "disk-1")
@@ -177,6 +182,7 @@ class Stopped(Case):
             self.move(volume, "bb", delete=1)
         self.assertEqual(self.d.volids("aa") + self.d.volids("chain"), [])
 
+    # Guarantee: no-lost-write
     def test_overlay_that_appears_during_the_move_keeps_the_old_volume(self):
         volume = self.disk("aa")
         upid = self.begin(volume, "bb", bwlimit=1, delete=1)
@@ -186,6 +192,7 @@ class Stopped(Case):
         self.assertEqual([row["source"] for row in self.d.done(upid)], ["kept"])
         self.qemu("qemu-img", "check", image)
 
+    # Guarantee: no-lost-write
     def test_guest_keeps_the_snapshot_below_its_own_overlay(self):
         self.add_dirs("chain", snapshot_as_volume_chain=1)
         volume = self.d.alloc("chain", 101, format="qcow2")
@@ -193,6 +200,7 @@ class Stopped(Case):
         self.configure(self.overlay(self.tmp + "/top.qcow2", self.d.path(volume).replace("vm-101", "snap-s1-vm-101")))
         self.assertIn("guest 100 (backing file of virtio0)", self.plan(volume)["bb"].get("reason", ""))
 
+    # Guarantee: no-lost-write
     def test_disk_below_a_temporary_snapshot_stays(self):
         volume = self.disk("aa")
         self.configure(volume)
@@ -200,6 +208,7 @@ class Stopped(Case):
         self.assertIn("is in use by guest 100 (backing file of", self.failure(self.begin(volume, "bb", delete=1)))
         self.assertEqual(self.configured(), [volume])
 
+    # Guarantee: no-lost-write
     def test_guest_that_has_another_name_for_the_volume(self):
         volume = self.disk("aa")
         self.d.add_dir("alias", self.d.get("/storage/aa")["path"])
@@ -256,6 +265,7 @@ class Stopped(Case):
         QemuGuest(self, self.d, "web", [self.d.path(volume)], more=["-S"])
         self.assertIn("is in use by guest 100 (tpmstate0)", self.failure(self.begin(state, "bb", delete=1)))
 
+    # Guarantee: no-lost-write
     def test_snapshot_with_a_name_that_only_qemu_accepts(self):
         volume = self.disk("aa", "qcow2")
         self.qemu("qemu-img", "snapshot", "-c", "before update", self.d.path(volume))
@@ -381,6 +391,7 @@ class Stopped(Case):
         self.wait_settled()
         self.assertEqual(self.marks(), {old: "moved"})
 
+    # Guarantee: no-lost-write
     def test_damaged_copy_is_detected(self):
         volume = self.disk("aa")
         self.d.stop()
@@ -429,6 +440,7 @@ class Running(Case):
         self.assertEqual(self.d.volids("aa"), [])
         self.assertEqual({n["node-name"] for n in guest.qmp("query-named-block-nodes")} & {"f0", "d0", "t0", "f1", "d1"}, {"t0"})
 
+    # Guarantee: no-lost-write
     def test_snapshot_chain_of_a_running_guest(self):
         self.add_dirs("c1", "c2", snapshot_as_volume_chain=1)
         volume = self.disk("c1", "qcow2")
@@ -441,6 +453,7 @@ class Running(Case):
             self.has_states(volume, states)
         self.assertEqual(self.plan(volume)["aa"]["code"], "snapshots")
 
+    # Guarantee: no-lost-write
     def test_stopped_task_leaves_the_guest_on_its_disk(self):
         volume = self.disk("aa")
         data = self.read(volume)
@@ -452,6 +465,7 @@ class Running(Case):
         self.is_undone()
         self.runs_on(guest, volume, data)
 
+    # Guarantee: upgrades
     def test_restart_is_not_reported_as_a_stop_by_the_user(self):
         upid = self.begin_slowly(self.disk("aa"), "bb")
         self.d.stop()
@@ -459,6 +473,7 @@ class Running(Case):
         self.assertEqual(self.failure(upid), "interrupted: storaged was stopped while the task ran")
         self.assertNotIn("stopped", self.d.get(self.d.task(upid) + "/status"))
 
+    # Guarantee: no-lost-write
     def test_guest_is_switched_off_midway(self):
         volume = self.disk("aa")
         data = self.read(volume)
@@ -471,6 +486,7 @@ class Running(Case):
         self.is_undone()
         self.has_all(self.move(volume, "bb"), confirmed, data)
 
+    # Guarantee: no-lost-write
     @needs_root()
     def test_target_fills_up(self):
         volume = self.disk("aa")
@@ -504,6 +520,7 @@ class Running(Case):
         self.is_undone()
         self.runs_on(guest, volume, data)
 
+    # Guarantee: no-lost-write
     def test_guest_that_sees_only_a_part_of_the_volume(self):
         for window in "offset=512", "size=4194304":
             volume = self.disk("aa")
@@ -512,6 +529,7 @@ class Running(Case):
             self.assertIn("sees only", self.plan(volume)["bb"].get("reason", ""))
             guest.kill()
 
+    # Guarantee: no-lost-write
     def test_snapshot_that_is_taken_meanwhile_keeps_the_source_live(self):
         volume = self.disk("aa", "qcow2")
         data = self.read(volume)

@@ -75,6 +75,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.guest.writes()
 
+    # Guarantee: true-copies
     def test_a_stopped_guest_follows_a_rename_and_starts(self):
         self.boot(self.volid)
         self.assertIn("is in use by guest web (vda)", self.refusal("rename", self.volid, "--vmid", "300"))
@@ -83,6 +84,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.domain_runs_on("one:300/vm-300-disk-0.raw")
 
+    # Guarantee: true-copies
     def test_a_stopped_guest_follows_an_interrupted_rename(self):
         self.boot(self.volid)
         self.power_off(self.volid)
@@ -95,6 +97,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.domain_runs_on("one:300/vm-300-disk-0.raw")
 
+    # Guarantee: availability
     def test_a_change_does_not_keep_the_lock_from_the_hook(self):
         self.boot(self.volid)
         self.virsh("destroy", "web")
@@ -114,6 +117,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.done(task)
         self.domain_runs_on(self.volid)
 
+    # Guarantee: true-copies
     def test_all_that_a_domain_refers_to_is_guarded(self):
         nvram, kernel, argument, rom = (self.d.alloc("one") for _ in range(4))
         shared = self.d.alloc("one", size=0, format="subvol")
@@ -229,6 +233,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.boot(self.volid, volid)
         self.assertIn("check the next backup of guest web", self.d.pvesm("move", volid, "two", "--format", "raw", timeout=PATIENCE).out)
 
+    # Guarantee: no-lost-write
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")
         self.boot(self.volid, second)
@@ -250,6 +255,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.libvirtd.stop()
         self.assertIn("can't connect to libvirt", self.fails(self.d.request("POST", self.route(volid), {"target-storage": "one"})))
 
+    # Guarantee: no-lost-write
     def test_storaged_is_killed_at_each_step(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True), ("resume", True)):
@@ -307,11 +313,13 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.pvesm("guest", "resume")
         return table
 
+    # Guarantee: no-lost-write
     def test_no_write_is_lost_after_a_full_storage(self):
         table = self.fill_and_make_room()
         self.guest.writes()
         table.check()
 
+    # Guarantee: no-lost-write
     def test_no_write_is_lost_by_a_skipped_guest(self):
         self.d.pvesm("guest", "policy", "set", "--skip", "web")
         table = self.fill_and_make_room()
@@ -374,6 +382,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.wait_task(upid, PATIENCE)
         self.domain_runs_on(self.only_copy_is("two" + self.volid[3:]))
 
+    # Guarantee: no-lost-write
     def test_the_agent_is_killed_at_each_step(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("speed", False), ("suspend", False), ("pivot", True), ("switch", True), ("resume", True)):
@@ -385,6 +394,7 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.domain_runs_on(volid)
         self.power_off(volid)
 
+    # Guarantee: no-lost-write
     def test_libvirtd_is_killed_too(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("suspend", False), ("pivot", True)):
@@ -396,6 +406,7 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.domain_runs_on(volid)
         self.power_off(volid)
 
+    # Guarantee: no-lost-write
     def test_the_whole_node_crashes(self):
         volid = self.volid
         for verb in ("create", "define"):

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """Moves for guests of Proxmox VE: a real QEMU with its block graph, and a stand-in for qm (tests/lib/proxmox/qm)."""
 import fcntl
 import json

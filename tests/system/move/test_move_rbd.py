@@ -43,6 +43,7 @@ class Pools(Case):
             self.add_rbd(pool, pool)
             self.d.settled(pool, "active")
 
+    # Guarantee: no-lost-write
     def test_snapshots_cross_storage_types(self):
         volume = self.disk("files", "qcow2", vmid=200)
         states = self.snapshots(volume)

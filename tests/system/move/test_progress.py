@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """The progress of moves, drains and separations names its phase, and keeps its total."""
 import contextlib
 import itertools

@@ -16,7 +16,6 @@ PAGES = sorted(["README.md", "CONTRIBUTING.md", "SECURITY.md", "tests/bench/READ
                 *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
 MAN_PAGES = [path for pattern in ("docs/man/*.*", "docs/man/include/*", "plugins/*/*.7", "pve/*.8") for path in glob.glob(pattern, root_dir=REPO)]
 FOR_USERS = ["README.md", *MAN_PAGES, *(page for page in PAGES if page.startswith("docs/") and not page.startswith("docs/dev/"))]
-TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
 TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
 
 
@@ -48,16 +47,6 @@ def absent_sources(folder, text):
 
 
 class Docs(unittest.TestCase):
-    def test_promises_name_tests_that_exist(self):
-        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/dev/promises.md"))
-        self.assertGreater(len(named), 200)
-        absent = []
-        for path, *words in map(str.split, named):
-            names = re.findall(r"^ *def (test_\w+)", read("tests/" + path), re.M) if exists("tests/" + path) else []
-            absent += [path] if not exists("tests/" + path) else []
-            absent += [f"{path} {word}" for word in words if not any(word in name for name in names)]
-        self.assertEqual(absent, [])
-
     def test_links_lead_somewhere(self):
         broken = []
         for page in PAGES:
@@ -122,7 +111,7 @@ class Docs(unittest.TestCase):
         self.assertEqual([f"{page}: {found}" for page in FOR_USERS if page not in allowed for found in old.findall(read(page))], [])
 
     def test_pages_for_developers_name_the_first_releases_only_for_stored_data(self):
-        allowed = (*FOR_USERS, "docs/dev/decisions/", "docs/dev/records.md", "docs/dev/develop.md", "docs/dev/promises.md")
+        allowed = (*FOR_USERS, "docs/dev/decisions/", "docs/dev/records.md", "docs/dev/develop.md")
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
         self.assertEqual([page for page in PAGES if not page.startswith(allowed) and old.search(read(page))], [])
 

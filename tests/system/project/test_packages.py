@@ -35,10 +35,12 @@ class Release(unittest.TestCase):
         (path,) = glob.glob(pattern)
         self.assertEqual(run("lintian", "--fail-on", "error,warning", "--show-overrides", path, timeout=SLOW).out, "")
 
+    # Guarantee: upgrades
     @needs_program("lintian")
     def test_lintian_is_silent(self):
         self.lintian(debs.current() + "/*.changes")
 
+    # Guarantee: upgrades
     def test_only_the_ceph_package_needs_ceph(self):
         self.assertEqual([name for name, depends in field("Depends").items() if "librados" in depends], ["storaged-ceph"])
         self.assertEqual({name for name, depends in field("Depends").items() if "libvirt" in depends}, {"storaged-libvirt", "storaged-for-libvirt"})

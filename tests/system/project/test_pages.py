@@ -91,6 +91,7 @@ class Backup(ClusterfsTest):
         for n in self.nodes:
             n.start()
 
+    # Guarantee: no-lost-write
     def test_restore_with_running_guests(self):
         n1, n2 = self.start_all()
         file, folder = self.tmp + "/backup.tar.gz", f"nodes/{n1.name}/qemu-server"
@@ -120,6 +121,7 @@ class Backup(ClusterfsTest):
         n1.d.pvesm("config", "restore", file, "--only", f"{folder}/")
         self.assertIn("103.conf", os.listdir(f"{n1.pve}/{folder}"))
 
+    # Guarantee: no-lost-write
     def test_restore_of_local_disks_and_running_guests(self):
         n1, n2 = self.start_all()
         file = self.tmp + "/backup.tar.gz"

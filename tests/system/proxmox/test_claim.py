@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Leases for Proxmox VE's plugin, with Corosync and real QEMU: reclaiming, migrations that nobody commits, shared disks, and HA."""
 import concurrent.futures
 import json

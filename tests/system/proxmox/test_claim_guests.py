@@ -52,6 +52,7 @@ class Idle(Managed):
         self.restart(self.n2)
         return holders
 
+    # Guarantee: one-writer
     def test_a_node_gives_up_the_leases_that_nothing_uses(self):
         self.upgrade(self.n2)
         self.configure(self.n2)
@@ -101,6 +102,7 @@ class TwoGuests(Managed):
         rows = self.n1.d.pvesm("doctor", "--output-format", "json", check=False).json
         return [row["summary"] for row in rows if row["code"] == "DISK_OF_TWO_GUESTS"]
 
+    # Guarantee: one-writer
     def test_a_second_guest_on_the_node_is_refused(self):
         self.upgrade(self.n1)
         wait_until(Path(self.shared, "priv/storaged/double-use/n1.json").exists, "n1 has looked at its guests")
@@ -128,6 +130,7 @@ class TwoGuests(Managed):
         guest.kill()
         self.activate(self.n1, guest=101)
 
+    # Guarantee: one-writer
     def test_the_cleanup_of_another_task_leaves_a_starting_guest_its_lease(self):
         def has_postponed():
             return any(job["name"].startswith("deactivate") for job in self.n1.d.get("/nodes/localhost/workers")["jobs"])
@@ -168,6 +171,7 @@ class TwoGuests(Managed):
             clean_up()
             wait_until(lambda: not self.holders(), "the lease has ended", deadline=40)
 
+    # Guarantee: one-writer
     def test_guests_that_shared_a_disk_at_the_upgrade_keep_it(self):
         for vmid in 100, 101:
             self.give_disk(vmid)

@@ -59,6 +59,7 @@ class LostHolder(FenceCase):
 
 
 class WithoutFence(LostHolder):
+    # Guarantee: one-writer
     def test_only_a_move_by_hand_is_the_administrators_word(self):
         by_hand, standby, by_ha, dropped, ignored, unclear = (self.add_guest(vmid) for vmid in range(100, 106))
         pveha.write_resources(self.n1.pve, {102: "started", 103: "started", 104: "ignored"})
@@ -117,6 +118,7 @@ class WithoutFence(LostHolder):
         write_conf(self.n1.pve, 100, f"virtio0: {volume}\nname: edited\n", "n1")
         self.assert_refused(volume, "no watchdog is known to have reset that node")
 
+    # Guarantee: one-writer
     def test_the_verdict_of_ha_outlasts_a_restart(self):
         volume = self.add_guest(100)
         self.cut_off_n3()
@@ -218,6 +220,7 @@ class WithoutMajority(LostHolder):
 
 @needs_program("mmdebstrap")
 class OnCeph(LostHolder):
+    # Guarantee: one-writer
     def test_an_unarmed_node_is_fenced_on_the_guests_storages_until_it_is_back(self):
         lab = start_beside_nodes(self)
         self.n1.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, "--keyring", lab.share + "/ceph/keyring")

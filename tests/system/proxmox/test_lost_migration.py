@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: availability
 """Live migrations under Proxmox VE of which one node is lost. The guests are real QEMUs; the test acts as `qm migrate` and as HA."""
 from tests.lib.base.harness import main, wait_until
 from tests.lib.guests.qemuguest import QemuGuest, counts

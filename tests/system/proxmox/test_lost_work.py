@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """Moves, merges and rollbacks under Proxmox VE whose node is lost. The guests are real QEMUs; qm and HA are stand-ins."""
 import contextlib
 import json
@@ -120,6 +121,7 @@ class Snapshots(LostWork):
             self.assertEqual((outcome.error, outcome.warnings), ("", []))
         return volume, f"{self.tmp}/old/images/{vmid}/snap-monday-vm-{vmid}-disk-0.qcow2", guest
 
+    # Guarantee: exceptions
     def test_a_merge_is_finished_if_the_guest_had_switched(self):
         copying, _, first = self.begin_merge(100)
         switched, snapshot, second = self.begin_merge(101, ("monitor", 101, "job-complete", {"id": "commit"}))

@@ -226,6 +226,7 @@ class Plugin(DaemonTest):
         self.assertIn("100", self.calls(("deactivate_volumes", [self.disk]))[0].error)
         self.assertEqual((self.d.volids("one"), self.leases(self.disk)), ([self.disk, qcow2], ["n1"]))
 
+    # Guarantee: availability
     def test_without_storaged_reading_falls_back_and_changes_fail(self):
         self.d.stop()
         info, listed, iso, *changes = self.calls(
@@ -263,6 +264,7 @@ class Plugin(DaemonTest):
         self.assertTrue(os.path.samestat(os.fstat(self.written.fileno()), os.stat(self.images["current"]["file"])))
         self.assertFalse(os.path.exists(self.images["s1"]["file"]))
 
+    # Guarantee: availability
     def test_without_storaged_proxmox_ve_ends_a_merge_itself(self):
         steps = self.merged_chain()
         self.d.stop()
@@ -286,12 +288,14 @@ class Plugin(DaemonTest):
         self.assertEqual((outcome.error, outcome.builtin), ("", []))
         self.assert_the_guest_has_the_volume()
 
+    # Guarantee: no-lost-write
     def test_a_merge_is_ended_although_storaged_refuses(self):
         steps = self.merged_chain()
         self.must("deactivate_volumes", [steps[0][1]])
         self.assertEqual([(o.error, o.warnings) for o in self.calls(*steps)], [("", [])] * 2)
         self.assert_the_guest_has_the_volume()
 
+    # Guarantee: no-lost-write
     def test_a_merge_is_ended_although_the_worker_always_dies(self):
         steps = self.merged_chain()
         self.d.stop()
@@ -299,6 +303,7 @@ class Plugin(DaemonTest):
         self.assertEqual([o.error for o in self.calls(*steps)], [""] * 2)
         self.assert_the_guest_has_the_volume()
 
+    # Guarantee: no-lost-write
     def test_a_merge_into_an_older_snapshot_is_ended_despite_a_reader(self):
         volid = self.merged_chain("s1", "s2")[0][1]
         s1, s2, top = (self.images[name]["file"] for name in ("s1", "s2", "current"))
@@ -333,6 +338,7 @@ class Plugin(DaemonTest):
                 action(volid)
         return deletion.result()[0], volid
 
+    # Guarantee: no-lost-write
     def test_a_long_merge_holds_up_only_its_own_volume(self):
         def action(volid):
             self.assertFalse(os.path.exists(self.root + "/etc/pve/priv/lock/storage-chain"))
@@ -347,6 +353,7 @@ class Plugin(DaemonTest):
         self.assertEqual(list(self.must("volume_snapshot_info", volid)), ["current"])
         self.assertEqual(self.d.get(self.d.at("chain", "/holders"), volume=volid), [])
 
+    # Guarantee: no-lost-write
     def test_a_long_merge_that_loses_its_lease_replaces_nothing(self):
         def take_over(_):
             (path,) = pathlib.Path(self.root, "etc/pve/priv/storaged/leases/chain").iterdir()
@@ -355,6 +362,7 @@ class Plugin(DaemonTest):
         self.assertIn("lost its lease", outcome.error)
         self.assertEqual(sorted(self.must("volume_snapshot_info", volid)), ["current", "s1"])
 
+    # Guarantee: availability
     def test_a_hung_storaged_costs_pvestatd_one_timeout(self):
         yard = self.yard()
         first, *others = self.calls_while_frozen(("storage_info",), *(("vdisk_list", s) for s in MANAGED), ("storage_info",))
@@ -363,6 +371,7 @@ class Plugin(DaemonTest):
         self.assertEqual([(o.error, o.warnings, o.builtin[-1]) for o in others], [("", [], "list_images")] * 3 + [("", [], "status")])
         self.assertLess(first.seconds + sum(o.seconds for o in others), yard.allows(4))
 
+    # Guarantee: availability
     def test_a_hung_storaged_does_not_free_a_volume_when_it_resumes(self):
         free, stop = self.calls_while_frozen(("vdisk_free", self.disk), ("deactivate_volumes", [self.disk]), PVE_IMPATIENT="1")
         self.assertIn("no answer within 1 s", free.error)

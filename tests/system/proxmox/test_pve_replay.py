@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """The recorded calls of Proxmox VE, through the plugin under perl -T, against three daemons: each step leaves the right holders."""
 import unittest
 

@@ -228,6 +228,7 @@ vendor: array
             else:
                 self.write(path, json.dumps({"version": 1, "xml": self.hide(kind.path)}))
 
+    # Guarantee: access
     def test_no_planted_value_is_in_the_report(self):
         self.plant_in_storages()
         self.plant_in_logins()

@@ -141,6 +141,7 @@ class Recorded(DaemonTest):
         self.assertEqual((self.lun()["state"], self.lun()["n_active"]), ("degraded", 3))
         self.assertIn("3 of 4", self.lun()["reason"])
 
+    # Guarantee: no-lost-write
     def test_a_path_that_is_another_lun_is_never_ok(self):
         def confuse(maps):
             one, two = (m["path_groups"][0]["paths"] for m in maps["maps"])
@@ -171,6 +172,7 @@ class Recorded(DaemonTest):
         self.assertEqual(self.lun()["holders"], [])
         self.assertIn(f"node n1 can't remove the map of LUN {FIRST}: multipathd is not running", self.removal())
 
+    # Guarantee: true-copies
     def test_partitions_are_looked_through(self):
         plant(self.root)
         self.put_map("dm-7", f"part1-mpath-{FIRST}", f"{FIRST}-part1", "dm-0")
@@ -290,6 +292,7 @@ class Config(DaemonTest):
             wait_until(lambda w=why: re.search(w, self.state().get("error", "")), f"the refusal of {bad!r}")
             self.assertEqual(self.conf(), before)
 
+    # Guarantee: other-protections
     def test_manual_settings_stay_and_are_reported(self):
         os.makedirs(os.path.join(self.root, "etc/multipath"), exist_ok=True)
         with open(os.path.join(self.root, "etc/multipath.conf"), "w", encoding="ascii") as f:
@@ -326,6 +329,7 @@ class Config(DaemonTest):
             wait_until(lambda s=said: re.search(s, self.conf() or ""), f"no_path_retry {retry} after {place}")
             self.write_conf(place, "")
 
+    # Guarantee: other-protections
     def test_a_default_of_the_node_never_shortens_queueing(self):
         for node, cluster, retry in (("no_path_retry 0", "", "24"), ("no_path_retry 2", "", "24"), ("polling_interval 3", "", "40"),
                                      ("", "polling-interval 1", "120"), ("polling_interval 10", "", "24"), ("no_path_retry fail", "no-path-retry 9", "9"),
@@ -370,6 +374,7 @@ class Config(DaemonTest):
         self.assertTrue(self.state()["applied"])
         return dict(re.findall(r'(defaults|(?<= wwid ")\w+)[^}]*skip_kpartx "(\w+)"', self.conf()))
 
+    # Guarantee: true-copies
     def test_partitions_are_hidden_unless_configured(self):
         self.write("multipath.cfg", "wwid: 3600a\n\tskip-kpartx no\n")
         self.d.pvesm("lun", "allow", "3600b")
@@ -381,6 +386,7 @@ class Config(DaemonTest):
         self.write("multipath.cfg", "wwid: 3600b\n")
         self.assertEqual(self.skipping(), {})
 
+    # Guarantee: true-copies
     def test_partitions_follow_the_settings_for_an_array(self):
         device = "devices {\n device {\n vendor IBM\n product 2145\n skip_kpartx no\n }\n}\n"
         for wwid, own, overrides in (("3600a", device, ""), ("3600b", "", device)):
@@ -390,6 +396,7 @@ class Config(DaemonTest):
             self.assertEqual(self.skipping(), {})
             self.assertIn(wwid, self.conf())
 
+    # Guarantee: true-copies
     def test_partitions_stay_if_they_have_devices(self):
         self.write_conf("../sys/block/dm-7/dm/uuid", "part2-mpath-3600a\n")
         self.write("multipath.cfg", "wwid: 3600a\nwwid: 3600b\n")
@@ -399,6 +406,7 @@ class Config(DaemonTest):
         self.d = self.start_daemon()
         self.assertEqual(self.skipping(), {"3600a": "no", "3600b": "yes"})
 
+    # Guarantee: true-copies
     def test_partitions_stay_for_a_storage_on_a_new_node(self):
         uuid = "aaaaaa-bbbb-cccc-dddd-eeee-ffff-gggggg"
         self.d.stop()
@@ -408,6 +416,7 @@ class Config(DaemonTest):
         self.d = self.start_daemon()
         self.assertEqual(self.skipping(), {FIRST: "no", "3600b": "yes"})
 
+    # Guarantee: other-protections
     def test_packaged_defaults_are_not_manual_settings(self):
         self.write_conf("multipath.conf", "# brought by the package\ndefaults {\n    user_friendly_names yes\n}\n")
         self.write("multipath.cfg", "wwid: 3600a\n")

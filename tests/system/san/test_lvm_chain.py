@@ -67,12 +67,14 @@ class LvmChain(unittest.TestCase):
         self.assertRegex(self.worker.do("spread 1")[1], r"^/dev/loop\d+:32-62$")
         self.assertEqual(self.worker.do("spread 8"), (0, ""))
 
+    # Guarantee: true-copies
     def test_a_clock_that_jumps(self):
         self.by_storaged("first", 5 * HOUR)
         self.by_storaged("second", 1 * HOUR)
         self.by_storaged("third", 3 * HOUR)
         self.assertEqual(self.listed(), "first< second<first third<second")
 
+    # Guarantee: true-copies
     def test_snapshots_of_proxmox(self):
         """In between, and with the path that it writes when it deletes a snapshot."""
         self.by_storaged("a", 9999999999999)
@@ -89,6 +91,7 @@ class LvmChain(unittest.TestCase):
         self.lockd.image(self.vg, snap("c"), snap("a"))
         self.assertEqual(self.listed(), "b<a a< c<a")
 
+    # Guarantee: other-protections
     def test_what_others_made(self):
         """LVs with the name of an overlay under way that storaged did not make stay as they are."""
         self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "8m", "-n", "vm-100-disk-1", self.vg)
@@ -116,6 +119,7 @@ class LvmChain(unittest.TestCase):
         self.lockd.lvm("lvrename", self.vg, VOLUME, snap("a"))
         self.assertEqual(self.listed(), "a<")
 
+    # Guarantee: no-lost-write
     def test_another_node_died_meanwhile(self):
         """While the storage was active here: the volume's name is nobody else's, and it is there again when it is used."""
         self.make("new-" + VOLUME, snap("a"))

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A volume group is known by its UUID and its disks. Real LVM on loop devices, whose files stand for WWIDs."""
 import concurrent.futures
 import contextlib
@@ -123,6 +124,7 @@ class OneNode(Disks, DaemonTest):
             self.assertIn("another group of that name", json.dumps(reply.json))
         self.assertEqual(self.read(guests), before)
 
+    # Guarantee: no-lost-write
     def test_a_group_that_lacks_a_lun_is_not_changed(self):
         second, spare = self.lockd.disk(), self.lockd.disk()
         both = ("--devices", f"{self.lun},{second}")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Whatever changes a volume group waits for the cluster locks of the storages on it.
 
 An import runs for hours without the storage's cluster lock, but has it whenever it changes the volume group: in a group without locks of

@@ -87,6 +87,7 @@ class LocalGroup(ClusterfsTest):
             reader.result()
         self.assertEqual(refusals, {""})
 
+    # Guarantee: one-writer
     def test_a_silent_node_blocks_only_its_volumes_and_only_until_there_is_proof(self):
         self.start()
         self.assertEqual(self.record(self.n3)["volumes"], [HELD[4:]])
@@ -100,6 +101,7 @@ class LocalGroup(ClusterfsTest):
         self.n1.d.pvesm("ha", "confirm-off", "n3")
         self.assertEqual(self.refusal(self.n1, HELD), "")
 
+    # Guarantee: one-writer
     def test_sharing_the_storage_keeps_the_claim_of_a_node_that_is_cut_off(self):
         self.start()
         self.cut_off_n3()

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """Every command of a worker that changes a shared volume group has LVM's own lock on it, whatever the worker did before.
 
 Against a real lvmlockd, whose log tells which lock was taken. lab_lvm.py has the same with DLM and three nodes; that each operation of the
@@ -91,6 +92,7 @@ class LvmLocks(unittest.TestCase):
         self.lockd.lvm("vgextend", "-qq", "grew", self.lockd.disk())
         w.must("look", MAKE.format("a", "grew").replace("4m", "300m"))
 
+    # Guarantee: no-lost-write
     def test_a_change_is_repeated_with_a_device_that_was_added_after_the_report(self):
         w = self.worker("late")
         w.must("reach", MAKE.format("a", "late"))
@@ -105,6 +107,7 @@ class LvmLocks(unittest.TestCase):
                 self.assertEqual(self.state("late", "vg_missing_pv_count"), ["0"])
                 self.assertNotEqual(self.state("late", "vg_seqno"), before)
 
+    # Guarantee: no-lost-write
     def test_a_device_that_fails_after_the_report_is_not_marked_as_missing(self):
         for vg, change in (("remove", "lvremove -y -f remove/a"), ("tag", "vgchange -y --addtag x tag"),
                            ("convert", "vgchange -y --locktype none --lockopt force convert"),

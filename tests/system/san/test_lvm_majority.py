@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """With two_node, a lone node changes a shared volume group only with proof. Real LVM, Corosync and clusterfs."""
 import json
 import os

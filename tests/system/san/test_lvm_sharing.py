@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A storage on a volume group with locks, or on disks that two nodes see, is shared. Real LVM and lvmlockd; all nodes see the same disks."""
 import os
 import subprocess

@@ -88,6 +88,7 @@ class TwoNodes(ClusterTest):
         self.assertFalse(self.record.exists())
         self.assertFalse(self.is_allocation_refused())
 
+    # Guarantee: no-lost-write
     def test_the_protection_outlasts_the_guest_until_the_restore_is_undone(self):
         self.lose_growth()
         self.assertTrue(self.is_allocation_refused())
@@ -110,6 +111,7 @@ class TwoNodes(ClusterTest):
         self.lockd.lvm("lvremove", "-y", "san/" + LV)
         self.wait_for_the_end()
 
+    # Guarantee: exceptions
     def test_one_alarm_names_the_guests_of_a_pvmove_whose_node_is_lost(self):
         self.back_up("before")
         lock_as_pvmove_does(self.lockd, self.tmp)
@@ -127,6 +129,7 @@ class TwoNodes(ClusterTest):
 
 @needs_program("losetup")
 class UnderHa(HaCase):
+    # Guarantee: exceptions
     def test_the_plan_of_a_failure_knows_of_a_pvmove(self):
         def plan():
             return self.n1.d.pvesm("ha", "plan", "--fail", "n1", check=False).out

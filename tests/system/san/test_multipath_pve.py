@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: other-protections
 """Multipath on nodes where Proxmox VE manages it. lab_lun.py compares the same handover with the real multipath."""
 import json
 import os

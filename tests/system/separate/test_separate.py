@@ -60,6 +60,7 @@ class SingleNode(DaemonTest):
 class Plan(SeparateTest):
     """The cases share one cluster, and leave it as they found it."""
 
+    # Guarantee: true-copies
     def test_each_finding(self):
         self.begin()
         self.volid, self.seen = self.add_guest(101, "qcow2"), set()

@@ -76,9 +76,11 @@ class Live(DaemonTest):
         self.verify()
         self.assertEqual(self.files(), [FILE])
 
+    # Guarantee: no-lost-write
     def test_snapshots_come_and_go(self):
         self.story()
 
+    # Guarantee: no-lost-write
     def test_the_worker_is_killed_at_each_step(self):
         points = {"add": ["snapshot.created", "snapshot.linked"], "drop": ["chain.renaming"], "rename": ["chain.renaming"], "resize": []}
         killed = set()
@@ -99,6 +101,7 @@ class Live(DaemonTest):
         self.assertLessEqual({(s, p) for s in points for p in ("chain.before", *points[s])} | {("add", "chain.done"), ("resize", "chain.done")},
                              killed)
 
+    # Guarantee: no-lost-write
     def test_images_that_qemu_needs_are_kept(self):
         for name in ("aa", "bb"):
             self.live.snapshot(name)
@@ -115,6 +118,7 @@ class Live(DaemonTest):
         self.refuses("is still open", step="drop", snapname="bb")
         self.verify()
 
+    # Guarantee: no-lost-write
     def test_nothing_is_dropped_without_a_guest(self):
         self.live.snapshot("aa")
         self.live.mark()
@@ -134,6 +138,7 @@ class Live(DaemonTest):
         self.assertEqual(self.files(), [FILE])
         self.verify()
 
+    # Guarantee: no-lost-write
     def test_a_reader_does_not_keep_a_merged_overlay(self):
         self.live.snapshot("aa")
         self.live.merge("aa")

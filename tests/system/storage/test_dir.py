@@ -134,6 +134,7 @@ class Dir(DaemonTest):
                      tuple(range(400, 600)))
         self.sound(vol)
 
+    # Guarantee: true-copies
     def test_snapshots_of_other_tools(self):
         """qemu-img takes what it is told to apply for an id first: the state of "2" would come back for "1"."""
         vol = self.qcow2()
@@ -342,6 +343,7 @@ class Dir(DaemonTest):
         self.assertEqual(self.d.get(self.d.at("st", "/content/" + name))["notes"], "first line\nsecond line")
         self.assertEqual(row["vmid"], 100)
 
+    # Guarantee: access
     def test_qcow2_with_an_evil_backing_file_reveals_nothing(self):
         secret = self.tmp + "/secret"
         with open(secret, "wb") as f:

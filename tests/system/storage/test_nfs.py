@@ -201,12 +201,15 @@ class Nfs(DaemonTest):
         wait_until(lambda: self.d.request("GET", self.d.at("filer", "/content")).status == 200, "and lists", 30)
         return took
 
+    # Guarantee: availability
     def test_a_stopped_server(self):
         self.dies_and_comes_back("pause", "resume")
 
+    # Guarantee: availability
     def test_a_killed_server(self):
         self.dies_and_comes_back("kill", "start")
 
+    # Guarantee: availability
     def test_three_dead_servers_do_not_add_up(self):
         self.define("f1", "f2", "f3")
         for i in ("f1", "f2", "f3"):
@@ -218,6 +221,7 @@ class Nfs(DaemonTest):
             self.within(1.0, lambda: self.d.pvesm("status"))
         self.server.do("resume")
 
+    # Guarantee: availability
     def test_a_daemon_that_starts_while_the_server_is_dead(self):
         self.define("filer")
         self.d.stop()

@@ -57,6 +57,7 @@ class Secrets(DaemonTest):
         r = self.d.pvesm("add", "rbd", "image", "--monhost", MONITOR, "--keyring", f.name, "--disable", "1", check=False)
         self.assertIn("contains NUL bytes", r.err)
 
+    # Guarantee: true-copies
     def test_a_change_that_fails_keeps_the_old_secret(self):
         self.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, "--keyring", self.file("keyring", KEYRING), "--disable", "1")
         before = self.d.config_text()

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """storage.cfg with an editor on the other side: broken sections, unknown types, edits behind the daemon's back."""
 import hashlib
 import os
@@ -132,6 +133,7 @@ class Reading(DaemonTest):
         self.d.pvesm("remove", "one")
         self.assertEqual(self.d.config_text().decode(), before + last + new)
 
+    # Guarantee: true-copies
     def test_another_file_by_mistake_is_not_written(self):
         for data, cause in ((b"defaults {\n\tfind_multipaths strict\n}\n", "line 1 is 'defaults {'"),
                             (f"dir: one\n\tpath {self.tmp}/x\n\n".encode() + b"\0" * 4096, "line 4 has a NUL byte"),

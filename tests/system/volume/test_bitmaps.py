@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-copies
 """The dirty bitmaps of a backup tool stay whole, or end whole. They are read as the tools read those of a stopped guest."""
 import subprocess
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """An image can't give access to other files, whatever its header refers to."""
 import os
 import shutil

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A linked clone has one lease and one ticket, whichever of its two ids is used, and whichever files earlier releases have left."""
 import json
 import os

@@ -25,6 +25,7 @@ class Proof(ClusterTest):
         env = dict(os.environ, STORAGED_ROOT=node.root, STORAGED_NODE=node.name)
         return run(f"{REPO}/hooks/libvirt/qemu", "web", *words, env=env, check=check, stdin=xml.encode())
 
+    # Guarantee: one-writer
     def test_libvirt_migrates_and_nobody_has_to_prepare(self):
         n1, n2, n3 = self.start_all()
         os.makedirs(self.tmp + "/pool")
@@ -57,6 +58,7 @@ class Proof(ClusterTest):
             self.hook(n2, "release", "end", "shutdown")
             self.assertEqual(self.holders(n1), [])
 
+    # Guarantee: one-writer
     def test_a_lease_is_taken_only_from_a_node_that_is_proven_gone(self):
         n1, n2, n3 = self.start_all("--gone-after", str(GONE_AFTER))
         os.makedirs(self.tmp + "/pool")

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: one-writer
 """A volume has one lease under all its ids, holds that all nodes see, and a lock of its own."""
 import concurrent.futures
 import contextlib

@@ -14,6 +14,7 @@ def at_once(n, fn, items):
 
 
 class Parallel(DaemonTest):
+    # Guarantee: no-lost-write
     def test_200_allocs_from_8_clients(self):
         self.d.add_dir("st")
         names = at_once(8, lambda i: self.d.alloc("st", 100, "", "4"), range(200))

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* Reading, writing and evaluating user.cfg. */
 #include <setjmp.h>
 #include <stdarg.h>

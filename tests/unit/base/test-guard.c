@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: availability */
 /* The guard: a hung file system costs one timeout in total, not one per call; abandoned calls change nothing. */
 #include <setjmp.h>
 #include <stdarg.h>

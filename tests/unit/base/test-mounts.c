@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: availability */
 /* Which mount a path is on, out of the kernel's table. */
 #include <errno.h>
 #include <setjmp.h>

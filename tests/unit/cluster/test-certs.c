@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access, upgrades */
 /* The cluster's certificates: creation, reuse, replacement of unusable ones, rejection of foreign ones. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /* Cluster locks: two daemons on one directory, dead holders, lost locks, order, fairness, no quorum. */
 #include <setjmp.h>
 #include <stdarg.h>

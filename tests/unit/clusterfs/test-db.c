@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: no-lost-write */
 /* Tests that clusterfs/db never commits while a checkpoint restarts SQLite's write-ahead log. */
 #include <setjmp.h>
 #include <stdarg.h>

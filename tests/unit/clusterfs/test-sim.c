@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: no-lost-write */
 /*
  * The engines of up to 24 nodes over a simulated Corosync (sim-corosync.c): changes by all of them while the network
  * falls apart and heals, daemons are ended, killed and frozen, and some are changed in local mode. After each round of

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: no-lost-write */
 /* clusterfs/sync, history, resync: who is right, which version is spoken, handing a tree over. */
 #include <setjmp.h>
 #include <stdarg.h>

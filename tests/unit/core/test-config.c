@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: true-copies */
 /* storage.cfg: golden files for reading and writing, and changes with all that they refuse. */
 #include <errno.h>
 #include <glob.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /* Tests the one function that decides whether a node can still write, on every combination of evidence. */
 #include <setjmp.h>
 #include <stdarg.h>

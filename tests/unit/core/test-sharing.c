@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /* Whether the nodes' answers about a volume group make a new storage shared. */
 #include <setjmp.h>
 #include <stdarg.h>

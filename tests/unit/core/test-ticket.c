@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /*
  * Tickets: each decision by itself, and all states three nodes can come to: every operation on every node, cut off
  * after each of its steps, from every state that this leads to. The steps are those of core/volume/activation.c; the

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /*
  * Tests the decisions that are made when a node acquires a volume for a guest: which stale leases and migration tickets
  * may be cleared, how a migration has ended, and what proves that HA has fenced a node.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /*
  * Runs the HA simulator. The real code must pass, and each mutant (a deliberate bug) must fail. SEED=N picks other
  * random seeds.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: availability */
 /*
  * Worker processes as the daemon sees them, with the real storaged-worker and the example plugin: calls,
  * death, deadlines, limits, garbage. No sleeping: the event loop runs until what is expected has come.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: upgrades */
 /* Tests finishing or undoing a move, from each state that a crash can leave, and with a failure at each call. */
 #include <setjmp.h>
 #include <stdarg.h>

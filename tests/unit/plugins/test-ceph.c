@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: access */
 /* Parsers of the Ceph plugins (monitor addresses, JSON, image headers), and probing of monitors. */
 #include <arpa/inet.h>
 #include <errno.h>

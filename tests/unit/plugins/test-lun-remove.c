@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: true-copies */
 /* No path is deleted while the LUN has a map or is in use, or while multipathd is unreachable. */
 #include <setjmp.h>
 #include <stdarg.h>

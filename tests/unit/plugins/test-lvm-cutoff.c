@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /* Which map below a volume still has a path, and which queues: from what device-mapper of Linux 6.1 said. */
 #include <setjmp.h>
 #include <stdarg.h>

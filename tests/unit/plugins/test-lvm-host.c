@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer, other-protections */
 /* Reading the host's LVM configuration, and undoing storaged's changes to it without a trace. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: true-copies */
 /*
  * Tests the jobs that remove, resize and scan LUNs, on two simulated nodes that check the order of the steps. Each job
  * is interrupted at each of its waits, and each of its requests fails once. When the job is then run again, it must

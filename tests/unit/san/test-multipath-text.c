@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: other-protections */
 /* multipath.cfg in all encodings, and edits that leave all other lines as they are. */
 #include <setjmp.h>
 #include <stdarg.h>

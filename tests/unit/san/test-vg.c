@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: true-copies */
 /*
  * Tests operations on volume groups: the order of the requests to the nodes, the locks held, and the state after a
  * fault.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee: one-writer */
 /* A guest's disks: golden files, and the bounds. */
 #include <errno.h>
 #include <glob.h>
