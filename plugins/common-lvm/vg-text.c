@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Decision 0015 says when the metadata's text may stand in for a report by LVM. */
+/* docs/dev/lvm.md says when the metadata's text may stand in for a report by LVM. */
 #include "common-lvm/vg-text.h"
 
 #include <sys/param.h>

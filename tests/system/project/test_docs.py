@@ -47,6 +47,14 @@ def absent_sources(folder, text):
 
 
 class Docs(unittest.TestCase):
+    def test_decisions_that_the_code_cites_exist(self):
+        numbers = {os.path.basename(page)[:4] for page in PAGES if page.startswith("docs/dev/decisions/0")}
+        tops = ("storaged", "plugins", "cli", "clusterfs")
+        sources = [path for top in tops for path in glob.glob(f"{top}/**/*.[ch]", root_dir=REPO, recursive=True)]
+        cited = {(path, number) for path in sources for number in re.findall(r"[Dd]ecisions?[ /\n*]+(\d{4})", read(path))}
+        self.assertGreater(len(cited), 30)
+        self.assertEqual({(path, number) for path, number in cited if number not in numbers}, set())
+
     def test_links_lead_somewhere(self):
         broken = []
         for page in PAGES:
