@@ -107,3 +107,22 @@ test('a volume that another node holds is deactivated there', async ({ page }) =
   await submit(page);
   expect(await holders()).toEqual([]);
 });
+
+test('an error links to the guest that is in the way', async ({ page }) => {
+  const volume = await allocate('703');
+  const file = (await control<string>('pvesm', 'path', volume)).trim();
+  await page.goto('/storage/pool');
+  await open(page, 'vm-703-disk-0.qcow2', 'Remove');
+  // The guest gets the disk at the last moment, so that only the daemon can refuse.
+  await page.route(/content\/.*vm-703/, async (route) => {
+    if (route.request().method() === 'DELETE')
+      await control('virsh', 'attach-disk', 'web', file, 'vdz', '--config', '--subdriver', 'qcow2');
+    await route.continue();
+  });
+  await dialog(page)
+    .getByLabel(/to confirm/)
+    .fill('vm-703-disk-0.qcow2');
+  await send(page);
+  await press(link(dialog(page), 'Open guest web'));
+  await page.waitForURL(/\/guests\/web$/);
+});

@@ -1,6 +1,7 @@
 import { type Message, reasonText } from '../i18n/reasons';
 import { word } from '../i18n/words';
 import { expireSession, session } from './session';
+import type { ErrorObjects } from './types';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 export type Params = Record<string, string | number | boolean | undefined>;
@@ -13,6 +14,9 @@ function codesIn(message?: Message): string[] {
 
 /** Status 0 means that no answer arrived. */
 export class ApiError extends Error {
+  /** What the error concerns. */
+  objects?: ErrorObjects;
+
   constructor(
     readonly status: number,
     message: string,
@@ -46,6 +50,7 @@ interface Envelope {
   /** The code of the field's error if there is one, otherwise of `message`. */
   msg?: Message;
   errors?: Record<string, string>;
+  objects?: ErrorObjects;
   /** The exact status. The HTTP status is reduced to those that clients of Proxmox VE know. */
   code?: number;
 }
@@ -81,6 +86,7 @@ function unwrap<T>(status: number, body: string): T {
   if (first) translateOnRead(fields, first[0], envelope.msg);
   const message = envelope.message ?? general ?? `HTTP ${status}`;
   const error = new ApiError(envelope.code ?? status, message, fields, undefined, envelope.msg);
+  error.objects = envelope.objects;
   throw translateOnRead(error, 'message', envelope.msg);
 }
 

@@ -28,12 +28,11 @@ export async function finished<T = unknown>(answer: unknown): Promise<T> {
     }
   }
   const outcome = task.exitstatus ?? '';
-  if (!/^(OK$|WARNINGS)/.test(outcome))
-    throw translateOnRead(
-      new ApiError(500, outcome, {}, upid, task.exitstatus_msg),
-      'message',
-      task.exitstatus_msg,
-    );
+  if (!/^(OK$|WARNINGS)/.test(outcome)) {
+    const error = new ApiError(500, outcome, {}, upid, task.exitstatus_msg);
+    error.objects = task['error-objects'];
+    throw translateOnRead(error, 'message', task.exitstatus_msg);
+  }
   return task.result as T;
 }
 

@@ -17,6 +17,7 @@ export type ClusterStatusRow = Answer<'/cluster/status'>[number];
 export type Realm = Answer<'/access/domains'>[number];
 export type LunList = Answer<'/cluster/luns'>;
 export type AddCheck = Schema<'Verdict'>;
+export type ErrorObjects = Schema<'ErrorObjects'>;
 export type Definition = Schema<'StorageDefinition'>;
 export type Forecast = Schema<'Forecast'>;
 export type FormEntry = Schema<'FormField'>;

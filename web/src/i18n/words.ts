@@ -24,6 +24,12 @@ export const word = catalogue({
   remove: ['Remove', 'Entfernen', '移除', 'Вилучити'],
   removeNamed: ['Remove {name}', '{name} entfernen', '移除 {name}', 'Вилучити {name}'],
   cancel: ['Cancel', 'Abbrechen', '取消', 'Скасувати'],
+  openGuest: [
+    'Open guest {name}',
+    'Gast {name} öffnen',
+    '打开客户机 {name}',
+    'Відкрити гостьову машину {name}',
+  ],
   close: ['Close', 'Schließen', '关闭', 'Закрити'],
   copy: ['Copy', 'Kopieren', '复制', 'Копіювати'],
   copied: ['Copied', 'Kopiert', '已复制', 'Скопійовано'],

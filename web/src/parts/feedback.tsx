@@ -1,5 +1,6 @@
 import { type ReactNode, useEffect } from 'react';
-import { ApiError } from '../api';
+import { Link, useLocation } from 'wouter';
+import { ApiError, path } from '../api';
 import { markSeen } from '../api/seen-tasks';
 import { word } from '../i18n/words';
 import { StateText } from './state';
@@ -10,12 +11,22 @@ export function errorText(error: Error): string {
   return objections.join('\n') || error.message;
 }
 
+/** Leads to the guest that is in the way, unless this is that guest's page. */
+function GuestLink({ error }: { error: Error }) {
+  const [location] = useLocation();
+  const guest = error instanceof ApiError && error.status !== 404 ? error.objects?.guest : undefined;
+  if (!guest) return null;
+  const address = path`/guests/${guest}`;
+  const isHere = `${location}/`.startsWith(`${address}/`);
+  return isHere ? null : <Link href={address}>{word('openGuest', { name: guest })}</Link>;
+}
+
 export function ErrorNote({ error }: { error?: Error | null }) {
   useEffect(() => markSeen(error instanceof ApiError ? error.upid : undefined), [error]);
   return (
     error && (
       <div className="error-note" role="alert">
-        <StateText state="failed">{errorText(error)}</StateText>
+        <StateText state="failed">{errorText(error)}</StateText> <GuestLink error={error} />
       </div>
     )
   );
