@@ -13,18 +13,16 @@ export function withCeph(troubles: Trouble[], { storage, storages, health, error
   const own = troubles.filter((trouble) => storages.includes(trouble.storage ?? ''));
   const checks = health?.checks.filter(({ muted }) => !muted) ?? [];
   const effects = checks.map(({ code }) => own.find(({ reports }) => reports[0]?.code === code));
-  // A storage that has failed says so itself.
-  const isUnread =
-    error &&
-    ![0, 401, 403].includes(error.status) &&
-    storages.length > 0 &&
-    own.every(({ state }) => state !== 'failed');
+  const isOutage = !!error && ![0, 401, 403].includes(error.status) && storages.length > 0;
+  // A storage that has failed tells of the outage itself, and the count beside Ceph then includes it.
+  const failure = isOutage ? own.find(({ state }) => state === 'failed') : undefined;
+  const isUnread = isOutage && !failure;
   return [
-    ...troubles.map((trouble) =>
-      effects.includes(trouble)
-        ? { ...trouble, ...page, reports: trouble.reports, detail: undefined }
-        : trouble,
-    ),
+    ...troubles.map((trouble) => {
+      if (effects.includes(trouble))
+        return { ...trouble, ...page, reports: trouble.reports, detail: undefined };
+      return trouble === failure ? { ...trouble, places: [...trouble.places, ...page.places] } : trouble;
+    }),
     ...checks
       .filter((_, index) => !effects[index])
       .map(({ code, severity, summary }): Trouble => ({

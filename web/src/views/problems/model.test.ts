@@ -136,6 +136,13 @@ test('each Ceph cluster is listed, also if its health cannot be read', () => {
   ]);
 });
 
+test('an outage of Ceph stays one problem in the sidebar when its storage fails', () => {
+  const cluster = { storage: 'ibm', storages: ['ibm'], error: new ApiError(504, 'no answer') };
+  const failure = problem('UNRESPONSIVE', { check: 'storages', storage: 'ibm', severity: 'error' });
+  for (const storages of [ibm({}), ibm({ state: 'unresponsive', active: 0, problems: [failure] })])
+    expect(withCeph(listTroubles(storages, [], []), cluster)).toMatchObject([{ places: ['/ceph'] }]);
+});
+
 test('a stopped drain belongs to its storage, and leads to its page', () => {
   const stopped = problem('WORK_STOPPED', {
     object: 'old',
