@@ -7,7 +7,9 @@
 
 #include "access/access.h"
 #include "api/disk-owners.h"
+#include "base/alloc.h"
 #include "core/config/config.h"
+#include "core/problem/cluster-problems.h"
 #include "core/problem/problem.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -128,72 +130,108 @@ static bool shows_problem(const Request *r, json_object *row)
         return !json_get(row, "storage") || shows_storage(r, row);
 }
 
-/*
- * Returns whether a user without audit rights sees the problem. The problems listed here affect all users, who would
- * learn of them from failed requests anyway.
- */
-static bool shows_common_problem(const Request *r, json_object *row)
-{
-        static const char *const codes[] = { "NO_QUORUM",        "NODE_OFFLINE", "NODE_FENCED", "NODE_STILL_FENCED",
-                                             "FENCE_INCOMPLETE", "NODE_TOO_OLD", NULL };
+/* --- what a user without Sys.Audit sees of problems */
 
-        for (const char *const *code = codes; *code; code++)
-                if (str_eq(*code, json_get_string(row, "code")))
-                        return true;
-        return json_get(row, "storage") && shows_storage(r, row);
+static bool has_code(json_object *row, const char *const *codes)
+{
+        while (*codes && !str_eq(*codes, json_get_string(row, "code")))
+                codes++;
+        return *codes;
 }
 
-/* Returns a copy of the problem without the guest or the other storage that its summary names. */
-static json_object *hide_names(json_object *row)
-{
-        const char *storage = json_get_string(row, "storage"), *member = json_get_string(row, "member");
-        char summary[STORAGED_ERROR_TEXT];
-        const Problem p = { json_get_string(row, "code"),
-                            str_eq(json_get_string(row, "severity"), "error") ? SEVERITY_ERROR : SEVERITY_WARNING,
-                            storage,
-                            .member = member,
-                            .object = storage ?: member,
-                            .check = json_get_string(row, "check"),
-                            .summary = summary };
+/* These affect all users, who would learn of them from failed requests anyway. Their texts name only nodes. */
+static const char *const common_codes[] = { "NO_QUORUM",         "NODE_OFFLINE", "NODE_FENCED",
+                                            "NODE_STILL_FENCED", "NODE_TOO_OLD", NULL };
 
-        if (storage)
-                (void) snprintf(summary, sizeof(summary),
-                                MSG(GUEST_TROUBLE_DISK_STORAGE,
-                                    "a guest has trouble with its disk on storage '%s': ask an administrator"),
-                                storage);
-        else
-                (void) snprintf(
-                        summary, sizeof(summary),
+/* Returns the problem's storage, or NULL if it has none that the user may see. */
+static const char *get_shown_storage(const Request *r, json_object *row)
+{
+        return json_get(row, "storage") && shows_storage(r, row) ? json_get_string(row, "storage") : NULL;
+}
+
+static bool concerns_user(const Request *r, json_object *row)
+{
+        return has_code(row, common_codes) || str_eq(json_get_string(row, "code"), "FENCE_INCOMPLETE") ||
+               get_shown_storage(r, row);
+}
+
+/* Whether the problem is the finding of a plugin's health check, which may name any volume. */
+static bool is_finding(json_object *row)
+{
+        return str_eq(json_get_string(json_get(row, "action_msg"), "code"), "DO_SHOW_HEALTH");
+}
+
+/* Whether the text is known to name no guest, volume or other storage. The storage's status has the same text. */
+static bool has_public_text(json_object *row)
+{
+        static const char *const storage_codes[] = { "WORK_STOPPED", "SETTINGS_LOST", NULL };
+
+        if (str_eq(json_get_string(row, "check"), "storages"))
+                return !is_finding(row);
+        return has_code(row, common_codes) || has_code(row, storage_codes);
+}
+
+static char *describe_vaguely(json_object *row, const Problem *p)
+{
+        if (p->guest)
+                return xasprintf(MSG(GUEST_HAS_PROBLEM, "guest %s has the problem %s: ask an administrator"), p->guest,
+                                 p->code);
+        if (!p->storage)
+                return xasprintf(
                         MSG(NODE_PARTLY_FENCED, "node '%s' is partly fenced, and starts no guest on a shared storage"),
-                        member ?: "");
-        return problem_to_json(&p, json_get_string(row, "node"));
+                        p->member ?: "");
+        if (is_finding(row))
+                return xstrdup(PUBLIC_MSG(HEALTH_CHECK_FAILED, "a health check has failed"));
+        return xasprintf(MSG(GUEST_TROUBLE_DISK_STORAGE,
+                             "a guest has trouble with its disk on storage '%s': ask an administrator"),
+                         p->storage);
 }
 
-/* Whether the problem's text names a guest, a volume or another storage. */
-static bool has_private_names(const Request *r, json_object *row)
+/* Returns a copy of the problem that names only what the user may see. `guest` is such a guest, or NULL. */
+static json_object *hide_names(const Request *r, json_object *row, const char *guest)
 {
-        const char *code = json_get_string(row, "code") ?: "", *volid = json_get_string(row, "volume");
+        Problem p = { json_get_string(row, "code"),
+                      severity_from_string(json_get_string(row, "severity")),
+                      get_shown_storage(r, row),
+                      .member = json_get_string(row, "member"),
+                      .guest = guest,
+                      .check = json_get_string(row, "check") };
+        AUTO(freep) char *summary = describe_vaguely(row, &p);
 
-        if (json_get(row, "guest") || (volid && !volid_is_visible(r, volid)))
-                return true;
-        /* These name several objects, or come from a node of 0.6.0, which sends neither "guest" nor "volume". */
-        return str_skip(code, "THIN_DISK_") || str_skip(code, "GUEST_") || str_eq(code, "FENCE_INCOMPLETE");
+        p.object = p.storage ?: p.member;
+        if (p.guest)
+                p.object = p.guest;
+        p.summary = summary;
+        return problem_to_json(&p, json_get_string(row, "node"));
 }
 
 json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor)
 {
-        AUTO_JSON *shown = filter(r, rows, is_auditor ? shows_problem : shows_common_problem);
+        AUTO_JSON *shown = filter(r, rows, is_auditor ? shows_problem : concerns_user);
 
         for (size_t i = 0; !is_auditor && i < json_count_rows(shown); i++) {
                 json_object *row = json_get_row(shown, i);
 
-                if (!has_private_names(r, row))
+                if (has_public_text(row))
                         continue;
-                row = hide_names(row);
+                row = hide_names(r, row, NULL);
                 if (!row || json_object_array_put_idx(shown, i, row) < 0)
                         return NULL;
         }
         return TAKE(shown);
+}
+
+json_object *visible_guest_problems(const Request *r, json_object *rows, const char *guest, bool is_auditor)
+{
+        AUTO_JSON *own = problems_select(rows, "guest", guest);
+        json_object *shown = json_array();
+
+        JSON_EACH (row, own) {
+                const bool is_whole = is_auditor && shows_problem(r, row);
+
+                json_array_append(shown, is_whole ? json_object_get(row) : hide_names(r, row, guest));
+        }
+        return shown;
 }
 
 void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows)

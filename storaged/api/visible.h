@@ -11,6 +11,11 @@ json_object *visible_storages(const Request *r, json_object *rows);
  * fenced.
  */
 json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor);
+/*
+ * Returns the problems of a guest that the caller may see. A problem whose text the caller may not read is still
+ * listed, with its code, so that the guest does not look healthy.
+ */
+json_object *visible_guest_problems(const Request *r, json_object *rows, const char *guest, bool is_auditor);
 /* Whether the caller may see that volume of the request's storage. */
 bool volume_is_visible(const Request *r, const char *volname);
 /* Whether the caller may see the volume STORAGE:NAME. False for NULL. */

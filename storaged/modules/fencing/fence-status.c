@@ -142,8 +142,8 @@ static const char *list_cut_off_guests(Problems *list, const FencingState *fenci
                             running_has_name(json_get(running, "guests"), n->volid, true))
                                 is_cut_off |= return_is_cut_off(list->core, fencing_state->fenced, node, storage);
                 }
-                if (is_cut_off && !g->is_template)
-                        strlist_append(&ids, g->id);
+                if (is_cut_off && !g->is_template) /* api/hidden.c finds a hidden name by the word before it */
+                        strlist_append(&ids, problem_text(list, "guest %s", g->id));
         }
         text = ids.n > 0 ? strlist_join(&ids, ", ") : NULL;
         return text ? problem_text(list, "%s", text) : NULL;

@@ -11,26 +11,21 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-/* Gives each row the problems whose member `problem_key` has the value of the row's `row_key`. */
-static int add_problems(Job *j, const Request *r, json_object *rows, const char *row_key, const char *problem_key,
-                        struct storaged_error *err)
+static bool is_auditor(const Request *r)
 {
-        AUTO_JSON *all = NULL, *shown = NULL;
-
-        TRY(job_problems_of_cluster(j, &all, err));
-        shown = json_checked(visible_problems(r, all, access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL)));
-        JSON_EACH (row, rows)
-                JSON_SET(row, J_VALUE("problems", problems_select(shown, problem_key, json_get_string(row, row_key))));
-        return 0;
+        return access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
 }
 
 static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = NULL;
+        AUTO_JSON *answer = NULL, *problems = NULL;
 
         TRY(job_list_cluster_guests(j, params_get_bool(&r->params, "thorough", false), &answer, err));
         rows_keep(r, json_get(answer, "guests"), guest_row_is_shown);
-        TRY(add_problems(j, r, json_get(answer, "guests"), "id", "guest", err));
+        TRY(job_problems_of_cluster(j, &problems, err));
+        JSON_EACH (guest, json_get(answer, "guests"))
+                JSON_SET(guest, J_VALUE("problems", visible_guest_problems(r, problems, json_get_string(guest, "id"),
+                                                                           is_auditor(r))));
         /* The reason why a node can't list its guests may name one of them. */
         JSON_EACH (node, json_get(answer, "unasked"))
                 if (!access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", json_get_string(node, "node"))) {
@@ -43,10 +38,14 @@ static int list_guests(Job *j, Request *r, json_object **ret, struct storaged_er
 
 static int list_nodes(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *rows = NULL;
+        AUTO_JSON *rows = NULL, *problems = NULL;
 
         TRY(job_list_node_states(j, &rows, err));
-        TRY(add_problems(j, r, rows, "node", "member", err));
+        TRY(job_problems_of_cluster(j, &problems, err));
+        AUTO_JSON *shown = json_checked(visible_problems(r, problems, is_auditor(r)));
+
+        JSON_EACH (row, rows)
+                JSON_SET(row, J_VALUE("problems", problems_select(shown, "member", json_get_string(row, "node"))));
         *ret = TAKE(rows);
         return 0;
 }

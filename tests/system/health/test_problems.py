@@ -170,6 +170,15 @@ class OneNode(DaemonTest):
         self.assertNotIn("vm-100", str(self.d.status("st")))
         self.assertNotIn("free it", self.d.pvesm("health", "st").out)
 
+    def test_a_health_check_names_no_volume_to_a_user_of_the_storage(self):
+        replace(self.path + "/images/100/vm-100-disk-0.qcow2", "damaged")
+        self.d.add_dir("st", self.path)
+        run_round(self.d)
+        self.assertIn("vm-100", str(self.d.get("/cluster/problems")))
+        seen = Https(self.d, token=grant(self.root, {"/storage/st": "PVEDatastoreUser"})).get("/cluster/problems")
+        self.assertEqual([(p["code"], p["summary"]) for p in seen], [("IMAGE_HEADER_INVALID", "a health check has failed")])
+        self.assertNotIn("vm-100", str(seen))
+
     def test_lost_paths_degrade_a_storage(self):
         san = RecordedSan(self.d)
         self.d.post("/storage", type="multipath", storage="luns")

@@ -51,7 +51,10 @@ class FailingBackup(WithBackups, DaemonTest):
         guest = checked(self.d, "/cluster/guests")["guests"][0]
         self.assertEqual((guest["status"], [p["code"] for p in guest["problems"]]), ("running", ["BACKUP_OVERDUE"]))
         ann = Https(self.d, token=grant(self.root, {"/vms/web": "PVEAuditor"}))
-        self.assertEqual([(g["id"], g["volumes"], g["problems"]) for g in ann.get("/cluster/guests")["guests"]], [("web", [], [])])
+        own, = ann.get("/cluster/guests")["guests"]
+        self.assertEqual((own["id"], own["volumes"]), ("web", []))
+        self.assertEqual([p["summary"] for p in own["problems"]], ["guest web has the problem BACKUP_OVERDUE: ask an administrator"])
+        self.assertNotRegex(repr(own["problems"]), "night|missing")
         ann = Https(self.d, token=grant(self.root, {"/vms/other": "PVEAuditor"}))
         self.assertEqual(ann.get("/cluster/guests")["guests"], [])
 

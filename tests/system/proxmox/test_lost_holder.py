@@ -234,7 +234,7 @@ class OnCeph(LostHolder):
 
         self.assertEqual(self.start(volume).rc, 0)
         self.assertEqual([row["storage"] for row in self.node_state()["storages"]], ["kube"])
-        self.assertRegex(self.problems(self.n2)["NODE_FENCED_FOR_RECOVERY"], "until it is unfenced: 101$")
+        self.assertRegex(self.problems(self.n2)["NODE_FENCED_FOR_RECOVERY"], "until it is unfenced: guest 101$")
         self.n3.start_network()
         wait_until(lambda: self.node_state()["state"] == "unfenced", "n3 is unfenced", 60)
         wait_until(lambda: self.writers("kube") == ["n1", "n2", "n3"], "n3 writes again", 60, 1)
