@@ -78,6 +78,17 @@ static int pv_scan_read(const LvmCmd *c, bool is_hosts, PvScan *s, struct storag
         return 0;
 }
 
+int search_list_hosts_pvs(json_object *uuids, struct storaged_error *err)
+{
+        AUTO(pv_scan_deinit) PvScan scan = { 0 };
+
+        TRY(pv_scan_read(&(LvmCmd) { .what = "the host's LVM" }, true, &scan, err));
+        PV_SCAN_EACH (one, &scan)
+                if (json_push_unique(uuids, one->pv.pv_uuid) < 0)
+                        return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        return 0;
+}
+
 static const char *place_of(const ScannedPv *one)
 {
         return one->lun[0] ? one->lun : one->device;

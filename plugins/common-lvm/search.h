@@ -13,3 +13,5 @@ bool search_recall(LvmCmd *c);
  * groups fit.
  */
 int search_devices(LvmCmd *c, const char *vg, struct storaged_error *err);
+/* Appends the UUID of each physical volume that the host's own LVM sees to the JSON array `uuids`. Takes no locks. */
+int search_list_hosts_pvs(json_object *uuids, struct storaged_error *err);

@@ -1009,6 +1009,7 @@ static const struct {
 const struct storaged_action lvm_actions[] = {
         { "doctor", "Check that this node's LVM doesn't access guests' disks.", READ, p_none },
         { "guard", "Limit this node's LVM to the disks of its own volume groups.", SLOW, guard_params },
+        { "host-pvs", "List the UUIDs of the physical volumes that this node's own LVM sees.", READ, p_none },
         { "lock-check", "Check whether a lock manager can be used on this node.", READ | SERIES, p_locking },
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
         { "sharing", "Tell whether nodes share a volume group, by its locks and its LUNs.", READ | SERIES, p_vg },

@@ -21,6 +21,7 @@
 
 #include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
+#include "common-lvm/search.h"
 #include "lvm/host-lvm.h"
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lock-daemons.h"
@@ -425,13 +426,20 @@ static int act_doctor(const struct storaged_host *host, json_object *rows, struc
 bool guard_act(const struct storaged_host *host, const char *action, const struct storaged_config *args,
                storaged_json_fn fn, void *userdata, int *ret, struct storaged_error *err)
 {
-        bool is_doctor = strcmp(action, "doctor") == 0;
         json_object *answer;
 
-        if (!is_doctor && strcmp(action, "guard") != 0)
+        if (str_eq(action, "guard")) {
+                answer = json_object_new_object();
+                *ret = act_guard(host, args, answer, err);
+        } else if (str_eq(action, "doctor")) {
+                answer = json_object_new_array();
+                *ret = act_doctor(host, answer, err);
+        } else if (str_eq(action, "host-pvs")) {
+                answer = json_object_new_array();
+                *ret = search_list_hosts_pvs(answer, err);
+        } else {
                 return false;
-        answer = is_doctor ? json_object_new_array() : json_object_new_object();
-        *ret = is_doctor ? act_doctor(host, answer, err) : act_guard(host, args, answer, err);
+        }
         if (*ret == 0) {
                 const char *json = json_object_to_json_string_ext(answer, JSON_C_TO_STRING_PLAIN);
 

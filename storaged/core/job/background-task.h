@@ -29,6 +29,7 @@ enum background_task_trigger {
         WAKE_ON_LUNS = 1 << 6,    /* there is a new inventory of LUNs, or the last one is outdated */
         WAKE_ON_FILE = 1 << 7,    /* a file in the cluster directory has changed; BackgroundTask.files asks for this */
         WAKE_ON_DOMAINS = 1 << 8, /* this node has libvirt guests, and their definitions may have changed */
+        WAKE_ON_ACTION = 1 << 9,  /* a plugin's action without a storage has ended, and may have changed this node */
 };
 
 /* An event that wakes background tasks. Its members are borrowed. Events also come while the daemon starts or stops. */

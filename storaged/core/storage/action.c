@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/message.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "core/storage/storage.h"
@@ -56,6 +57,8 @@ static void on_done(void *userdata, const char *body, size_t len, const struct s
 
         if (j->storage && j->changes)
                 storage_touch(j->core, j->storage);
+        else if (j->changes)
+                background_tasks_notify(j->core, &(BackgroundEvent) { WAKE_ON_ACTION });
         if (j->task) {
                 if (!err && json_parse(body, len, &result) >= 0)
                         task_set_result(j->task, result);

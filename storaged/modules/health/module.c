@@ -11,6 +11,7 @@
 #include "modules/health/monitor/initiators.h"
 #include "modules/health/monitor/metrics.h"
 #include "modules/health/monitor/monitor.h"
+#include "modules/health/monitor/namesakes.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/record-kinds.h"
 
@@ -57,7 +58,7 @@ const Module health_module = {
         .routes = MODULE_ROUTES(events_routes, metrics_routes, alarms_routes, resource_routes, doctor_routes,
                                 states_routes),
         .background_tasks = MODULE_BACKGROUND_TASKS(&monitor_background_task, &changes_background_task,
-                                                    &initiators_background_task),
+                                                    &initiators_background_task, &namesakes_background_task),
         .records = health_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = health_doctor_checks,

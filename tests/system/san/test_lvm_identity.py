@@ -10,9 +10,11 @@ import os
 import pathlib
 import subprocess
 
-from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, needs_root, wait_until
+from tests.lib.api.monitoring import RecordedSan
+from tests.lib.base.harness import DaemonTest, MiB, main, needs_program, needs_root, tmpfs, wait_until
 from tests.lib.cluster.cluster import ClusterTest
 from tests.lib.storage.lockd import Lockd
+from tests.lib.storage.recorded import FIRST
 
 HEAD = 4 * MiB  # the label and the metadata
 
@@ -111,6 +113,28 @@ class OneNode(Disks, DaemonTest):
         with self.away(self.lun):
             self.inactive(self.d, self.file_of(guests) + " has another group of that name")
         self.assertEqual(self.guests(self.d), [100])
+
+    def test_a_namesake_is_a_problem_only_while_the_nodes_lvm_sees_it(self) -> None:
+        """No round of checks comes in this time."""
+        def namesakes() -> list[str]:
+            return [p["lun"] for p in self.d.get("/cluster/problems") if p["code"] == "VG_NAMESAKE"]
+        self.d.pvesm("monitor", "set", "--interval", "3600")
+        etc = pathlib.Path(self.d.root, "etc/lvm")
+        (etc / "devices").mkdir(parents=True)
+        (etc / "lvmlocal.conf").touch()
+        for name in "devices", "lvmlocal.conf":
+            pathlib.Path(self.lockd.env["LVM_SYSTEM_DIR"], name).symlink_to(etc / name)
+        self.add()
+        self.guests(self.d)
+        self.enterContext(tmpfs("/dev/mapper", "1M"))
+        os.symlink(self.group("vm-666-disk-0"), "/dev/mapper/" + FIRST)
+        RecordedSan(self.d)
+        wait_until(lambda: namesakes() == [FIRST], "the problem is listed")
+        self.d.pvesm("vg", "guard")
+        wait_until(lambda: not namesakes(), "the problem has ended")
+        self.assertNotIn("VG_NAMESAKE", self.d.pvesm("health", "ibm", "--output-format", "json", check=False).out)
+        self.d.pvesm("vg", "guard", "--off", "1")
+        wait_until(lambda: namesakes() == [FIRST], "the problem is back")
 
     def test_commands_on_the_group_follow_the_record(self):
         self.add()

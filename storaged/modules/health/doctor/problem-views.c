@@ -11,6 +11,7 @@
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/monitor.h"
+#include "modules/health/monitor/namesakes.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/rounds.h"
 #include "wire/json-literal.h"
@@ -58,6 +59,8 @@ void job_problems_refresh(Job *j, const char *storage)
         if (health_module_state(c)->monitor->holders->found.n > 0 ||
             dead_holders_are_unknown(health_module_state(c)->monitor))
                 job_dead_holders_read(j);
+        if (!storage || has_group(c, storage))
+                job_namesakes_read(j);
         job_open_volumes_read(j, storage);
 }
 

@@ -16,6 +16,7 @@
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "modules/health/module-state.h"
+#include "modules/health/monitor/namesakes.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/san/lun/lun-watch.h"
@@ -194,7 +195,9 @@ static void check_lookalikes(Problems *list, const StorageConfig *s, const Watch
                 leave_undecided(list, s, "VG_NAMESAKE");
         }
         for (size_t i = 0; (row = json_get_row(w->lookalikes, i)); i++)
-                add_lookalike(list, s, json_get_string(row, "wwid"), str_eq(json_get_string(row, "kind"), "copy"));
+                if (!namesake_is_unseen(m, row))
+                        add_lookalike(list, s, json_get_string(row, "wwid"),
+                                      str_eq(json_get_string(row, "kind"), "copy"));
 }
 
 /*

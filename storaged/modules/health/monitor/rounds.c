@@ -26,6 +26,7 @@
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/group-problems.h"
+#include "modules/health/monitor/namesakes.h"
 #include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/reason.h"
@@ -462,6 +463,7 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         background_task_begin(m->core, &inspection_background_task);
         TRY(wait_for_answers(j, m, err));
         job_lun_watch_read(j);
+        background_task_schedule(m->core, &namesakes_background_task, 0); /* somebody may have edited lvm.conf */
         if (m->events->log)
                 background_task_schedule(m->core, &full_poll_background_task, FULL_POLL_USEC);
         return job_alarms_update(j, true, err);

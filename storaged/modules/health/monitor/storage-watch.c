@@ -12,6 +12,7 @@
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/fingerprint.h"
 #include "modules/health/monitor/history.h"
+#include "modules/health/monitor/namesakes.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/san/lun/lun-storages.h"
@@ -60,6 +61,7 @@ void storage_watch_deinit(StorageWatch *table)
                 watched_remove(table, w);
         }
         strmap_deinit(&table->by_id);
+        json_object_put(TAKE(table->unseen_pvs));
         table->timer = sd_event_source_disable_unref(table->timer);
 }
 
@@ -169,13 +171,15 @@ static void take_lookalikes(Monitor *m, json_object *luns)
                 for (size_t k = 0; (of = json_get_row(json_get(lun, "lookalike_of"), k)); k++) {
                         row = json_push_object(json_ensure(by_storage, json_get_string(of, "storage"), json_array));
                         JSON_SET(row, J_STRING("wwid", json_get_string(lun, "wwid")),
-                                 J_STRING("kind", json_get_string(of, "kind")));
+                                 J_STRING("kind", json_get_string(of, "kind")),
+                                 J_VALUE("pvs", lun_list_pvs(lun, json_get_string(of, "vg"))));
                 }
         LIST_FOREACH (w, &m->storages->items, entry) {
                 if (json_object_equal(w->lookalikes, json_get(by_storage, w->id)))
                         continue;
                 json_object_put(w->lookalikes);
                 w->lookalikes = json_object_get(json_get(by_storage, w->id));
+                background_task_schedule(m->core, &namesakes_background_task, 0);
                 storage_watch_announce(m, w->id);
         }
 }

@@ -15,7 +15,7 @@ typedef struct WatchedStorage {
         uint64_t published_used, published_total, published_usec;
         bool is_touched;   /* a volume has changed, so the status is to be refreshed */
         json_object *luns; /* the LUNs that the storage is on, as its status shows them; or NULL */
-        /* [{wwid, kind}]: LUNs with a copy of the volume group, or another group of its name; or NULL */
+        /* [{wwid, kind, pvs}]: LUNs with a copy of the volume group, or another group of its name; or NULL */
         json_object *lookalikes;
         json_object *open_twice; /* [{volume, node}]: volumes that are open both here and on that node; or NULL */
         bool are_openers_known;
@@ -40,6 +40,7 @@ typedef struct StorageWatch {
         LIST_HEAD(, WatchedStorage) items;
         StrMap by_id;
         sd_event_source *timer;
+        json_object *unseen_pvs; /* the UUIDs of lookalikes' physical volumes that LVM does not see; or NULL */
 } StorageWatch;
 
 /* Forgets all storages. */

@@ -76,6 +76,16 @@ static bool has_group(json_object *lun, const char *vg)
         return false;
 }
 
+json_object *lun_list_pvs(json_object *lun, const char *vg)
+{
+        json_object *uuids = json_array(), *pv;
+
+        for (size_t i = 0; (pv = get_pv(lun, i)); i++)
+                if (str_eq(json_get_string(pv, "vg"), vg) && json_get(pv, "pv_uuid"))
+                        json_array_append(uuids, json_object_get(json_get(pv, "pv_uuid")));
+        return uuids;
+}
+
 static bool is_base(const char *base, const char *wwid)
 {
         return base && wwid && wwid_is_same(wwid_in_volid(base), wwid);

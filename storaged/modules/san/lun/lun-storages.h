@@ -30,3 +30,5 @@ enum vg_match lun_judge(json_object *lun, const VgRecord *record);
  * luns_merge(). Does no I/O. Returns 0 or -ENOMEM.
  */
 int lun_merge_storages(json_object *row);
+/* Returns a new array with the UUIDs of the LUN's physical volumes that are in a group of that name. */
+json_object *lun_list_pvs(json_object *lun, const char *vg);
