@@ -43,7 +43,8 @@ int nfs_login_answer_installer(const Link *l, const char *storage, const Fencing
 {
         AUTO_JSON *order = JSON_OBJECT(
                 J_STRING("cluster", fencing_get(f, "cluster")), J_STRING("storage", storage),
-                J_STRING("export", l->export_path), J_TEXT("server-path", fencing_get(f, "server-path")),
+                J_STRING("server", l->server->remote.name), J_STRING("export", l->export_path),
+                J_TEXT("server-path", fencing_get(f, "server-path")),
                 J_VALUE("scripts", JSON_OBJECT(J_STRING("login", login_script), J_STRING("knfsd", knfsd_script),
                                                J_STRING("ganesha", ganesha_script))));
         AUTO_JSON *answer = JSON_OBJECT(J_STRING("host", l->server->remote.name), J_STRING("command", INSTALL_COMMAND),

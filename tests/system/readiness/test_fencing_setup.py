@@ -71,14 +71,29 @@ class Setup(FenceCase):
     def test_the_key_runs_only_the_script_and_a_repetition_replaces_it(self) -> None:
         self.assertEqual(self.set_up().rc, 0)
         first = json.loads(self.login.read_text())["key"]
-        self.assertIn("probe-export", self.ssh_with(first, "list-verbs none 192.0.2.1 /x").out)
+        self.assertIn("probe-export", self.ssh_with(first, f"list-verbs none 192.0.2.1 /x {ADDRESS}").out)
         self.assertIn("can only run", self.ssh_with(first, "uptime").err)
-        self.assertEqual(self.ssh_with(first, "probe-export n3 10.77.0.3 /no-such-export").rc, 0, "the server chooses the export")
+        for source in f"/y {ADDRESS}", "/x another-server":
+            self.assertIn(f"this key is for {ADDRESS}:/x", self.ssh_with(first, f"probe-export n3 10.77.0.3 {source}").err)
         self.assertEqual(self.set_up().rc, 0)
         self.assertEqual(self.ssh_with(first, "list-verbs none 192.0.2.1 /x").rc, 255)
         own, ours = self.authorized.read_text().splitlines()
         self.assertEqual(own + "\n", (self.filer / "administrator.pub").read_text())
         self.assertTrue(ours.startswith("restrict,command="))
+
+    def test_the_key_of_a_former_export_proves_no_fence(self) -> None:
+        self.assertEqual(self.set_up().rc, 0)
+        # Proxmox VE's own pvesm, or an editor, replaces a storage without asking storaged.
+        self.define(self.config.split("nfs: sy")[0].replace("export /x", "export /y"), "sx")
+        for n in self.nodes:
+            wait_until(lambda n=n: n.d.get("/storage/sx")["export"] == "/y", f"{n.name} knows the new export")
+        self.denied(f"this key is for {ADDRESS}:/x, and not for {ADDRESS}:/y", "fence", "n3")
+        self.n1.d.pvesm("unfence", "n3", "--force", timeout=180)
+        self.assertEqual(self.set_up().rc, 0)
+        self.n1.d.pvesm("fence", "n3", timeout=180)
+        self.assertEqual(self.writers(), ["n1", "n2"])
+        # The same names with another export may belong to another cluster, so that key stays.
+        self.assertEqual(self.authorized.read_text().count("restrict,command="), 2)
 
     def test_failures_are_named(self) -> None:
         self.n1.d.add_dir("plain")
