@@ -13,7 +13,7 @@
 #include "wire/json-literal.h"
 
 static struct {
-        bool has_group, has_storage, has_data;
+        bool has_group, has_storage, has_data, has_tested_array;
         const char *info; /* additional JSON members for the answer to vg-info */
 } world;
 
@@ -42,6 +42,13 @@ void __wrap_definition_add(Core *c, const DefinitionChange *change, reply_fn fn,
         (void) c;
         world.has_storage = !str_eq(play->fails[0], "n1 add new");
         play_reply(fn, userdata, NULL, "n1 add %s", change->id);
+}
+
+int __wrap_job_verdicts_need_test(Job *j, json_object *lun, struct storaged_error *err);
+int __wrap_job_verdicts_need_test(Job *j, json_object *lun, struct storaged_error *err)
+{
+        (void) j, (void) lun, (void) err;
+        return !world.has_tested_array;
 }
 
 static int setup(void **state)
@@ -80,6 +87,21 @@ static void begin_on_another_lun(Core *c)
 {
         job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup, .data = (void *) "3601" },
                   play_on_end, NULL);
+}
+
+static int run_setup_with_test(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = plan_new();
+
+        (void) data;
+        JSON_SET(plan, J_BOOL01("test", true));
+        return job_setup_run(j, plan, ret, err);
+}
+
+static void begin_with_test(Core *c)
+{
+        world.has_group = world.has_storage = false;
+        job_begin(c, &(JobSpec) { .name = "lunsetup", .id = "new", .run = run_setup_with_test }, play_on_end, NULL);
 }
 
 static int run_check(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -282,6 +304,24 @@ static void resuming_erases_nothing(void **state)
         assert_false(world.has_group);
 }
 
+static void a_lun_that_is_not_blank_is_refused_on_any_array(void **state)
+{
+        (void) state;
+        nodes_refuse = "n2 lun-test-check";
+        for (int is_tested = 0; is_tested <= 1; is_tested++) {
+                world.has_tested_array = is_tested;
+                assert_contains(nodes_run(begin_with_test), "may hold data");
+                assert_contains(play->text, "--test-array 0 overwrites it");
+                assert_false(world.has_group);
+                assert_null(unfinished());
+        }
+        world.has_data = true; /* the plan allows this signature to be erased */
+        assert_string_equal(nodes_run(begin_with_test), "OK");
+        world.has_data = false;
+        nodes_refuse = NULL;
+        assert_string_equal(nodes_run(begin_with_test), "OK");
+}
+
 static void dry_run_answers_for_each_node(void **state)
 {
         (void) state;
@@ -304,6 +344,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(a_repeated_request_leaves_a_foreign_group_alone, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(undo_leaves_what_others_made, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(resuming_erases_nothing, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(a_lun_that_is_not_blank_is_refused_on_any_array, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(dry_run_answers_for_each_node, setup, nodes_teardown),
         };
 

@@ -31,7 +31,10 @@ int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
 /* Has all nodes scan for new LUNs, if the plan asks for that. Fails if no node sees the plan's LUN afterwards. */
 int job_setup_scan(Job *j, json_object *plan, struct storaged_error *err);
-/* Tests the LUN's array, if the plan asks for that and the array has not passed a test. It takes VG_LOCK_NAME. */
+/*
+ * If the plan asks for a test, refuses a LUN that is not blank, and tests its array unless that has passed a test. It
+ * takes VG_LOCK_NAME.
+ */
 int job_setup_test_array(Job *j, json_object *plan, struct storaged_error *err);
 
 /* --- setup-check.c: validating the plan of a setup */
