@@ -122,12 +122,11 @@ int link_set_parse(json_object *args, LinkSet *ret, struct storaged_error *err)
 
 int job_link_set_resolve(Job *j, json_object *args, LinkSet *ret, struct storaged_error *err)
 {
-        int r = TRY(link_set_parse(args, ret, err));
-
+        TRY(link_set_parse(args, ret, err));
         for (unsigned i = 0; i < COROCONF_LINKS; i++)
                 if (ret->items[i].address[0] || (i == 0 && ret->n == 0))
-                        r = job_address_resolve(j, &ret->items[i], err);
-        return r;
+                        TRY(job_address_resolve(j, &ret->items[i], err));
+        return 0;
 }
 
 int link_set_add_node(const LinkSet *links, json_object *conf, const char *name, uint64_t id, uint64_t votes)

@@ -25,12 +25,11 @@ static const StorageConfig *find_storage(const Job *j, const SeparateStorage *ro
 
 static int each_storage(Job *j, Separation *s, storage_fn fn, struct storaged_error *err)
 {
-        int r = TRY(job_read_config(j, err));
-
+        TRY(job_read_config(j, err));
         for (size_t i = 0; i < s->storages.n; i++)
                 if (side_is_provable(find_storage(j, &s->storages.items[i])))
-                        r = fn(j, s, &s->storages.items[i], err);
-        return r;
+                        TRY(fn(j, s, &s->storages.items[i], err));
+        return 0;
 }
 
 /* Deactivates a storage, with retries: the storage's own worker is also unmounting it, and may still have it open. */

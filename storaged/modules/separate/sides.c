@@ -216,14 +216,14 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
 int sides_join(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = TRY(job_read_config(j, err));
 
+        TRY(job_read_config(j, err));
         for (size_t i = 0; i < s->storages.n; i++)
                 if (s->storages.items[i].is_listed)
                         TRY(side_set_listed(j, s, s->storages.items[i].id, true, err));
         for (size_t i = 0; i < s->storages.n; i++)
-                r = side_wait_listed(j, s->node, s->storages.items[i].id, err);
-        return r;
+                TRY(side_wait_listed(j, s->node, s->storages.items[i].id, err));
+        return 0;
 }
 
 static int forget_login(Job *j, void *id, struct storaged_error *err)

@@ -30,13 +30,11 @@ enum order { BASES_FIRST, CLONES_FIRST };
 
 static int each_volume(Job *j, Separation *s, enum order order, volume_fn fn, struct storaged_error *err)
 {
-        int r = 0;
-
         for (int round = 0; round < 2; round++)
                 VEC_EACH (v, &s->volumes)
                         if (v->action != ACTION_STAY && (v->base != NULL) == (round != (int) order))
-                                r = fn(j, s, v, err);
-        return r;
+                                TRY(fn(j, s, v, err));
+        return 0;
 }
 
 static void get_storage(const char *volid, char ret[static STORAGE_ID_MAX])

@@ -238,6 +238,12 @@ class Hook(DaemonTest):
         self.hook("n2", "prepare", "begin", "-")
         self.assertIn("being migrated to node 'n2'", self.hook("n1", "prepare", "begin", "-", check=False).err)
 
+    def test_no_start_on_the_source_while_only_the_first_disk_is_leaving(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.nodes["n1"].post("/cluster/migrate", op="prepare", volume=ONE, target="n2")
+        self.nodes["n2"].post(self.nodes["n2"].at("sh", "/activate"), volume=ONE)
+        self.assertIn("being migrated to node 'n2'", self.hook("n1", "prepare", "begin", "-", check=False).err)
+
     def test_a_guest_that_ends_before_the_target_came(self):
         self.hook("n1", "prepare", "begin", "-")
         self.migrate("prepare", target="n2")

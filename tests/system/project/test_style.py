@@ -33,6 +33,14 @@ class Style(DaemonTest):
                 result = self.check(statement)
                 self.assertEqual((result.returncode, result.stdout), (0, ""))
 
+    def test_a_loop_must_not_overwrite_an_error(self):
+        for statement, status in (("  for (i = 0; i < n; i++)\n    r = g(i);", 1), ("  VEC_EACH (v, &all)\n    if (v->a)\n      r = g(v);", 1),
+                                  ("  for (i = 0; r >= 0 && i < n; i++)\n    r = g(i);", 0), ("  for (i = 0; i < n; i++)\n    r = TRY(g(i));", 0),
+                                  ("  VEC_EACH (v, &all)\n    if (r >= 0)\n      r = g(v);", 0)):
+            with self.subTest(statement):
+                result = self.check(statement)
+                self.assertEqual((result.returncode, result.stdout.count("overwrites an error")), (status, status))
+
     def test_old_forms_are_refused(self):
         for statement in ('json_add_string(o, "a", b);', 'o = TEXTS("a", b);', "o = json_object_new_object();", "s = strdup(t);",
                           'r = str_printf(&s, "%s", t);', "p = calloc(1, sizeof(*p));", "  r = g();\n  if (r < 0)\n    return r;",

@@ -70,26 +70,24 @@ static int judge_node(const HaSetupNode *n, HaHazards *ret)
 
 int ha_hazards_find(const HaSetup *s, HaHazards *ret)
 {
-        int r = 0;
-
         if (!s->is_cluster)
                 return add(ret, "HA_NO_CLUSTER", "", MSG(CREATE_ONE_PVECM, "create one with pvecm create"),
                            MSG(NODE_NOT_CLUSTER, "this node is not in a cluster"));
         if (s->split_option)
-                r = TRY(add(ret, "HA_SPLIT_QUORUM", s->split_option,
-                            MSG(ADD_THIRD_NODE_QUORUM_DEVICE,
-                                "add a third node or a quorum device, and remove that option"),
-                            MSG(COROSYNC_CONF_BOTH_SIDES_SPLIT,
-                                "with %s in corosync.conf, both sides of a split could run a guest"),
-                            s->split_option));
+                TRY(add(ret, "HA_SPLIT_QUORUM", s->split_option,
+                        MSG(ADD_THIRD_NODE_QUORUM_DEVICE,
+                            "add a third node or a quorum device, and remove that option"),
+                        MSG(COROSYNC_CONF_BOTH_SIDES_SPLIT,
+                            "with %s in corosync.conf, both sides of a split could run a guest"),
+                        s->split_option));
         else if (!s->is_fencing_automatic && s->fencing_error[0])
-                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
-                            MSG(CORRECT_WITH_FENCING_SET, "correct that with pvesm fencing set"),
-                            MSG(FENCING_IS_NOT_AUTOMATIC, "fencing is not automatic: %s"), s->fencing_error));
+                TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg",
+                        MSG(CORRECT_WITH_FENCING_SET, "correct that with pvesm fencing set"),
+                        MSG(FENCING_IS_NOT_AUTOMATIC, "fencing is not automatic: %s"), s->fencing_error));
         else if (!s->is_fencing_automatic)
-                r = TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(RUN_HA_ENABLE, "run ha-manager enable"),
-                            MSG(FENCING_NOT_AUTOMATIC, "fencing is not automatic")));
+                TRY(add(ret, "HA_FENCING_MANUAL", "cluster.cfg", MSG(RUN_HA_ENABLE, "run ha-manager enable"),
+                        MSG(FENCING_NOT_AUTOMATIC, "fencing is not automatic")));
         for (size_t i = 0; i < s->n_nodes; i++)
-                r = judge_node(&s->nodes[i], ret);
-        return r;
+                TRY(judge_node(&s->nodes[i], ret));
+        return 0;
 }

@@ -253,11 +253,9 @@ static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, st
 
 static int for_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
 {
-        int r = 0;
-
         for (size_t i = 0; i < h->volumes.n; i++)
-                r = with_records(j, h, fn, &h->volumes.items[i], err);
-        return r;
+                TRY(with_records(j, h, fn, &h->volumes.items[i], err));
+        return 0;
 }
 
 /* Calls `fn` for each volume, also after a failure. A failure becomes a warning, unless the hook should try again. */

@@ -88,12 +88,12 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
 static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = TRY(job_member_list(j, dir, &names, err));
 
+        TRY(job_member_list(j, dir, &names, err));
         for (size_t i = 0; i < names.n; i++)
                 if (!strlist_has(kept, names.items[i]))
-                        r = remove_entry(j, dir, names.items[i], err);
-        return r;
+                        TRY(remove_entry(j, dir, names.items[i], err));
+        return 0;
 }
 
 /* Removes a node's key from root's SSH keys, which Proxmox VE's nodes share. The key has the comment root@NODE. */
@@ -174,15 +174,14 @@ static int list_names(Core *c, void *listing, struct storaged_error *err)
 static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r;
 
         if (!(kind->flags & RECORD_BY_VOLUME))
                 return job_member_remove_records(j, kind, storage, err);
-        r = TRY(job_in_io_thread(j, list_names, &(Listing) { kind, &names }, err));
+        TRY(job_in_io_thread(j, list_names, &(Listing) { kind, &names }, err));
         VEC_EACH (name, &names)
                 if (str_skip(str_skip(*name, storage) ?: "", "%3A"))
-                        r = job_member_remove_records(j, kind, *name, err);
-        return r;
+                        TRY(job_member_remove_records(j, kind, *name, err));
+        return 0;
 }
 
 /*
