@@ -288,7 +288,10 @@ static int take_file(Cli *c, Arg *a)
                 return 0;
         r = secret_read_file(a->value, &text);
         if (r == -EBADMSG)
-                return cli_param_error(c, a->name, "file '%s' is not text: it contains NUL bytes", a->value);
+                return cli_param_error(
+                        c, a->name,
+                        "file '%s' contains NUL bytes: it is not text, or is UTF-16 without a byte-order mark",
+                        a->value);
         if (r < 0)
                 return cli_param_error(c, a->name, "can't read file '%s': %s", a->value, strerror(-r));
         free(a->value);

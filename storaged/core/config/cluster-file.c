@@ -17,6 +17,7 @@
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/textfile.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
@@ -349,6 +350,16 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
         return 0;
 }
 
+/* An edit keeps the lines that it can't read. If they have a NUL byte, writing would cut the file off there. */
+static int refuse_nul_byte(const ClusterFileType *type, const char *text, struct storaged_error *err)
+{
+        unsigned line = 1;
+
+        for (const char *p = text; *p; p++)
+                line += *p == '\n';
+        return error_set(err, -EBADMSG, "%s: " TEXTFILE_NUL_MESSAGE, type->name, line);
+}
+
 int job_edit_file(Job *j, const ClusterFileType *type, cluster_file_edit_fn edit, void *data,
                   struct storaged_error *err)
 {
@@ -366,7 +377,8 @@ int job_edit_file(Job *j, const ClusterFileType *type, cluster_file_edit_fn edit
         if (r == -ENOMEM || (r >= 0 && strbuf_error(&next) < 0))
                 r = error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         if (r >= 0 && (next.len != len || memcmp(next.data, text, len) != 0))
-                r = job_write_file(j, type, lock, next.data, err);
+                r = strlen(next.data) < next.len ? refuse_nul_byte(type, text, err)
+                                                 : job_write_file(j, type, lock, next.data, err);
         (void) cluster_lock_release(lock);
         return r;
 }

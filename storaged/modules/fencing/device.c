@@ -172,6 +172,8 @@ int devices_list_ignored(const char *text, size_t len, IgnoredLines *ret)
         AUTO_JSON *nodes = json_empty_object();
 
         TRY(section_edit_begin(&e, text, len, 0));
+        if (e.text.nul_line > 0)
+                TRY(ignored_add(ret, e.text.nul_line, TEXTFILE_NUL_MESSAGE, e.text.nul_line));
         /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
         for (const SectionWarning *w = e.file.warnings; w < e.file.warnings + e.file.n_warnings; w++)
                 if (!w->is_harmless)

@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/sorted.h"
+#include "base/textfile.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
@@ -137,6 +138,16 @@ static int load_struct(const Paths *p, const RecordKind *kind, const char *name,
         return r < 0 ? record_damaged(p, kind, name, err) : 0;
 }
 
+/* The texts are edited and compared as strings, so UTF-16 must be converted first. */
+static int convert_to_utf8(char **text, size_t len)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+
+        TRY(textfile_read(*text, len, 0, &file));
+        str_assign(text, file.text);
+        return 0;
+}
+
 static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct storaged_error *err)
 {
         AUTO(freep) char *path = xasprintf("%s/%s", p->cluster, ha_file_names[file]);
@@ -147,6 +158,8 @@ static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct stora
                 return r;
         if (r >= 0)
                 r = ha_config_parse(&s->config, file, s->texts[file], len);
+        if (r >= 0 && strlen(s->texts[file]) < len)
+                r = convert_to_utf8(&s->texts[file], len);
         if (r >= 0 || r == -ENOENT || r == -ENOTDIR)
                 return 0;
         return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), ha_file_names[file], fs_strerror(r));

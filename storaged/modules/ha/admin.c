@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/textfile.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
@@ -51,8 +52,25 @@ static int make_directory(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't create %s/ha: %s", c->paths.cluster, fs_strerror(r)) : 0;
 }
 
+/* An edit sees a file only up to its first NUL byte, so writing it would lose the rest. */
+static int check_no_nul_byte(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        AUTO(freep) char *bytes = NULL;
+        size_t len = 0;
+
+        TRY(job_read_file(j, &(ClusterFileType) { name }, &bytes, &len, err));
+        const int r = textfile_read(bytes, len, 0, &file);
+        if (r < 0)
+                return error_set(err, r, MSG(CANNOT_READ, "can't read %s: %s"), name, strerror(-r));
+        return file.nul_line > 0 ? error_set(err, -EBADMSG, "%s: " TEXTFILE_NUL_MESSAGE, name, file.nul_line) : 0;
+}
+
 static int write_texts(Job *j, const HaStore *s, const Texts *t, struct storaged_error *err)
 {
+        for (size_t i = 0; i < HA_FILE_MAX; i++)
+                if (!str_eq(t->of[i].data, s->texts[i] ?: ""))
+                        TRY(check_no_nul_byte(j, ha_file_names[i], err));
         TRY(job_in_io_thread(j, make_directory, NULL, err));
         for (size_t i = 0; i < HA_FILE_MAX; i++)
                 if (!str_eq(t->of[i].data, s->texts[i] ?: ""))

@@ -261,7 +261,7 @@ int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pa
         strbuf_adds(ret, "");
         for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
                 if (!sets_any(&file.lines[i], pairs, n_pairs))
-                        strbuf_addf(ret, "%.*s\n", (int) file.lines[i].len, file.lines[i].s);
+                        strbuf_add(ret, file.lines[i].s, file.lines[i].len + 1); /* with its newline */
         for (size_t i = 0; i < n_pairs; i++)
                 if (pairs[i].value)
                         strbuf_addf(ret, "%s: %s\n", pairs[i].key, pairs[i].value);

@@ -83,17 +83,40 @@ class Lines(LoginTest):
 
     def test_utf_16_without_a_mark_is_named(self):
         files = {"datacenter.cfg": "bwlimit: default=10\n", "ha/resources.cfg": "vm: 100\n",
-                 "priv/storaged/notifications.cfg": "settings: all\n"}
+                 "priv/storaged/notifications.cfg": "settings: all\n", "priv/storaged/fence-devices.cfg": "device: a\n"}
         for name, text in files.items():
             path = Path(self.root, "etc/pve", name)
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(text.encode("utf-16-le"))
+        self.d.get("/cluster/ha/fence-devices")
 
         def named():
             rows = self.d.get("/nodes/localhost/doctor")
             return {r["summary"].partition(":")[0] for r in rows if "UTF-16 without a byte-order mark" in r["summary"]}
 
         wait_until(lambda: named() == set(files), "doctor names the encoding of each file", pause=0.1)
+
+    def test_utf_16_without_a_mark_is_not_overwritten(self):
+        changes = {"datacenter.cfg": ("keyboard: de\n", "PUT", "/cluster/options", {"bwlimit": "default=10"}),
+                   "jobs.cfg": ("vzdump: old\n\tschedule daily\n", "POST", "/cluster/backup",
+                                {"id": "new", "schedule": "daily", "storage": "local", "all": 1}),
+                   "ha/groups.cfg": (f"group: old\n\tnodes {self.d.node}\n", "POST", "/cluster/ha/groups",
+                                     {"group": "new", "nodes": self.d.node})}
+        for name, (text, *request) in changes.items():
+            with self.subTest(name):
+                path, data = Path(self.root, "etc/pve", name), text.encode("utf-16-le")
+                path.parent.mkdir(exist_ok=True)
+                path.write_bytes(data)
+                answer = self.d.request(*request)
+                self.assertEqual(path.read_bytes(), data)
+                self.assertIn("UTF-16 without a byte-order mark", self.fails(answer))
+
+    def test_ha_file_in_utf_16_keeps_its_sections(self):
+        path = Path(self.root, "etc/pve/ha/groups.cfg")
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(f"group: old\r\n\tnodes {self.d.node}\r\n".encode("utf-16"))
+        self.d.post("/cluster/ha/groups", group="new", nodes=self.d.node)
+        self.assertEqual(path.read_text().split(), ["group:", "old", "nodes", self.d.node, "group:", "new", "nodes", self.d.node])
 
     def test_piped_password_is_decoded(self):
         forms = ("utf-8-sig", "\n"), ("utf-8", "\r\n"), ("utf-16", "\r\n"), ("utf-16-be", "\n"), ("latin-1", "\n")
