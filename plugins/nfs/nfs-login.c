@@ -99,7 +99,7 @@ static int write_files(const char *root, json_object *record, NfsLogin *login, S
 }
 
 /* Root's own settings for ssh are ignored, so that all nodes behave alike. */
-static void build_command(json_object *record, NfsLogin *login)
+static void build_ssh_command(json_object *record, NfsLogin *login)
 {
         AUTO(freep) char *key = xasprintf("-oIdentityFile=\"%s/key\"", login->directory);
         AUTO(freep) char *known = xasprintf("-oUserKnownHostsFile=\"%s/known_hosts\"", login->directory);
@@ -141,6 +141,6 @@ int nfs_login_open(const struct storaged_host *host, const char *storage, NfsLog
                                  MSG(FENCE_LOGIN_DAMAGED, "%s is damaged: run `pvesm fencing prepare %s` again"), path,
                                  storage);
         TRY(write_files(host->root, record, ret, err));
-        build_command(record, ret);
+        build_ssh_command(record, ret);
         return 1;
 }

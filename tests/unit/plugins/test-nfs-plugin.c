@@ -8,6 +8,7 @@
 #include "nfs/nfs-fencing.c"
 #include "nfs/nfs-link.c"
 #include "nfs/nfs-locks.c"
+#include "nfs/nfs-login.c"
 #include "nfs/nfs-mount.c"
 #include "nfs/nfs-portmap.c"
 #include "nfs/nfs-read.c"
