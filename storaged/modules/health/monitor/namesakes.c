@@ -2,6 +2,7 @@
 #include "modules/health/monitor/namesakes.h"
 
 #include "base/clock.h"
+#include "core/config/traits.h"
 #include "core/storage/action.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/storage-watch.h"
@@ -64,7 +65,7 @@ static json_object *find_unseen(Job *j, const Monitor *m)
         AUTO_JSON *seen = NULL, *asked = list_pvs(m); /* a LUN that appears meanwhile is not in LVM's answer */
 
         if (!is_any_namesake(m) ||
-            job_act_here(j, &(ActionCall) { .type = "lvm", .action = "host-pvs" }, &seen, &ignored) < 0)
+            job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "host-pvs" }, &seen, &ignored) < 0)
                 return unseen;
         JSON_EACH (uuid, asked)
                 if (!is_among(seen, uuid))
