@@ -228,7 +228,8 @@ static int find_user(const Directory *d, const char *user, char **ret_dn, struct
 
         if (ldap_bv2escaped_filter_value(&name, &escaped) != 0)
                 return -ENOMEM;
-        filter = xasprintf("(%s=%s)", json_get_string(d->config, "user_attr") ?: "uid", escaped.bv_val ?: "");
+        const char *attribute = json_get_string(d->config, "user_attr") ?: "uid";
+        filter = xasprintf("(%s=%s)", attribute, escaped.bv_val ?: "");
         ber_memfree(escaped.bv_val);
         status = ldap_search_ext_s(d->ldap, op_get(d->config, "base_dn"), LDAP_SCOPE_SUBTREE, filter, no_attributes, 0,
                                    NULL, NULL, NULL, 0, &result);

@@ -38,7 +38,9 @@ static xmlDoc *read_file(const char *path)
 static int resolve_rbd(const xmlNode *pool, xmlNode *source)
 {
         const xmlNode *servers = xml_child(pool, "source");
-        AUTO(freep) char *name = xasprintf("%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "");
+        const char *ceph_pool = get_text(servers, "name") ?: "";
+        const char *image = xml_get(source, "volume") ?: "";
+        AUTO(freep) char *name = xasprintf("%s/%s", ceph_pool, image);
 
         if (!xml_set(source, "protocol", "rbd") || !xml_set(source, "name", name))
                 return -ENOMEM;
