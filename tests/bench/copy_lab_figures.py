@@ -3,6 +3,8 @@
 
 Everything is many times slower in User-Mode Linux, above all starting a program, so only the ratios mean something. A
 peer's time includes allocating and activating its target, as that of storaged does. CPU time is that of the whole node.
+
+    COPY_LAB_SOURCES="rbd nfs"      only the moves from these storages
 """
 import os
 import shlex
@@ -60,7 +62,8 @@ class Node(LabCase):  # type: ignore[misc]
     def measure(self, record: Record, size: int, rounds: int) -> None:
         with open(os.path.join(self.lab.share, "stream"), "wb") as f:
             f.write(size.to_bytes(8, "little") + os.urandom(size))
-        for source, target in PAIRS:
+        sources = os.environ.get("COPY_LAB_SOURCES", " ".join(NAMES)).split()
+        for source, target in (pair for pair in PAIRS if pair[0] in sources):
             self.run_script(f"pvesm import {NAMES[source].format(100)} raw+size /share/stream")
             commands = self.commands(source, target, size)
             turns: dict[str, list[tuple[float, float]]] = {name: [] for name in commands}

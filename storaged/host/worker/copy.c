@@ -29,7 +29,7 @@
 #include "host/worker/block-map.h"
 #include "host/worker/space-count.h"
 
-#define THREADS 8
+#define THREADS DISK_BUFFERS
 #define THREADS_READING_BACK 4
 #define FLUSH_EVERY (64u << 20)
 #define OFFLOAD_MAX (32u << 20) /* the size of a server-side copy; large, as only one runs at a time */
@@ -181,8 +181,8 @@ static int find_target_zeroes(Pass *p, uint64_t offset, uint64_t *ret)
 }
 
 /*
- * Finds where the source's data at `offset` ends, which is at the first unit that is entirely a hole. For a stream, the
- * search can't look beyond the next data record.
+ * Finds where the source's data at `offset` ends, which is at the first unit that is entirely a hole. A stream has no
+ * holes before its end.
  */
 static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret)
 {
@@ -681,7 +681,7 @@ static void pass_start(Pass *p, size_t n)
         for (; p->n_threads < n; p->n_threads++) {
                 Thread *t = &p->threads[p->n_threads];
 
-                t->data = buffer_new();
+                t->data = p->source->buffers ? p->source->buffers + p->n_threads * DISK_CHUNK : buffer_new();
                 t->old = needs_old ? buffer_new() : NULL;
                 if (!t->data || (needs_old && !t->old))
                         break;
@@ -695,7 +695,8 @@ static void pass_join(Pass *p)
         for (size_t i = 0; i < THREADS; i++) {
                 if (i < p->n_threads)
                         (void) pthread_join(p->threads[i].id, NULL);
-                free(p->threads[i].data);
+                if (!p->source || !p->source->buffers)
+                        free(p->threads[i].data);
                 free(p->threads[i].old);
         }
 }
@@ -704,11 +705,8 @@ static int explain(const Copy *c, int r, struct storaged_error *err)
 {
         const Disk *d = c->failed;
 
-        if (d && d->plugin && d->plugin->explain)
-                return d->plugin->explain(d->plugin->self, r, c->is_write_failure, c->failed_at, err);
         if (d)
-                return error_set(err, r, "can't %s %s at byte %" PRIu64 ": %s", c->is_write_failure ? "write" : "read",
-                                 d->name, c->failed_at, strerror(-r));
+                return disk_explain(d, r, c->is_write_failure, c->failed_at, err);
         if (c->is_write_failure)
                 return error_set(err, r, MSG(SOURCE_DATA_BEYOND_END, "the source has data beyond the end of %s"),
                                  c->target->name);

@@ -49,7 +49,7 @@ typedef struct Copy {
         CopyControl control;
         uint64_t total;    /* the size to report as progress if the source is DISK_ENDLESS */
         const char *fault; /* the name of a fault injection point that follows each request, or NULL */
-        /* Zeroes from a non-sparse stream count towards the rate limit only if they are written to the target. */
+        /* Zeroes from a stream count towards the rate limit only if they are written to the target. */
         bool skips_zeroes;
         bool wants_checksum;  /* compute the source's checksum into `sum` */
         bool wants_read_back; /* read the target back, as far as possible while it is written */

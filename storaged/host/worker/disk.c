@@ -2,9 +2,12 @@
 /* Chooses how a disk is accessed. */
 #include "host/worker/disk.h"
 
+#include <inttypes.h>
+
 #include <storaged/cleanup.h>
 
 #include "base/str.h"
+#include "host/worker/heap.h"
 
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err)
 {
@@ -35,12 +38,22 @@ static int plugin_flush(Disk *d)
         return d->plugin->flush(d->plugin->self);
 }
 
+static void plugin_close(Disk *d)
+{
+        (void) d;
+        heap_keep_little();
+}
+
 int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err)
 {
-        static const DiskOps ops = { .read = plugin_read, .write = plugin_write, .find_run = plugin_find_run };
-        static const DiskOps flushing = {
-                .read = plugin_read, .write = plugin_write, .flush = plugin_flush, .find_run = plugin_find_run
+        static const DiskOps ops = {
+                .read = plugin_read, .write = plugin_write, .find_run = plugin_find_run, .close = plugin_close
         };
+        static const DiskOps flushing = { .read = plugin_read,
+                                          .write = plugin_write,
+                                          .flush = plugin_flush,
+                                          .find_run = plugin_find_run,
+                                          .close = plugin_close };
 
         d->plugin = spec;
         d->name = spec->name;
@@ -50,11 +63,20 @@ int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, 
                 return disk_open_image(d, spec->image, spec->format, spec->snapshot, is_writable, err);
         if (is_writable ? !spec->write : !spec->read)
                 return disk_open_fd(d, spec->name, spec->fd, 0, err);
+        heap_keep_buffers();
         d->ops = spec->flush ? &flushing : &ops;
         d->size = spec->bytes;
         if (spec->flags & DISK_FLAG_HASHING)
                 d->hashing = (const HashingDisk *) spec;
         return 0;
+}
+
+int disk_explain(const Disk *d, int code, bool is_write, uint64_t offset, struct storaged_error *err)
+{
+        if (d->plugin && d->plugin->explain)
+                return d->plugin->explain(d->plugin->self, code, is_write, offset, err);
+        return error_set(err, code, "can't %s %s at byte %" PRIu64 ": %s", is_write ? "write" : "read", d->name, offset,
+                         strerror(-code));
 }
 
 void disk_close(Disk *d)

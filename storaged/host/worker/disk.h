@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What the copy engine reads and writes: a file or device, an image behind qemu-nbd, a plugin's functions, or a stream.
- * Several threads may read and write a disk at once, unless it says otherwise.
+ * What the copy engine reads and writes: a file or device, an image behind qemu-nbd, a plugin's functions, a disk that
+ * another worker serves, or a stream. Several threads may read and write a disk at once, unless it says otherwise.
  */
 #include <pthread.h>
 #include <stdbool.h>
@@ -15,6 +15,8 @@
 
 #define DISK_ALIGNMENT 4096u  /* the alignment of I/O buffers */
 #define DISK_CHUNK (2u << 20) /* the largest request */
+#define DISK_BUFFERS 8        /* the most requests of a copy that are in flight */
+#define DISK_CHANNELS (DISK_BUFFERS + 1)
 #define DISK_CONNECTIONS 4
 #define DISK_SOCKET_MAX 108
 #define DISK_ENDLESS ((uint64_t) INT64_MAX) /* the size of a disk that ends when its stream ends */
@@ -71,9 +73,13 @@ struct Disk {
         uint8_t *overlaid;           /* with `base_clusters`: a map of the blocks that the higher layers have */
         _Atomic uint64_t n_in_place; /* the bytes that were transferred through `clusters` */
 
-        /* The state of disk-stream.c. */
+        /* The state of disk-shared.c. */
+        uint8_t *buffers; /* DISK_BUFFERS of DISK_CHUNK bytes, which a copy must use for reading; or NULL */
+        int channels[DISK_CHANNELS];
+        size_t n_channels;
+
+        /* The state of disk-stream.c and disk-shared.c. */
         int stream_fd;
-        uint64_t position, record_end;
         const _Atomic int *failure; /* set by the engine: once it is negative, a read stops waiting */
 
         const struct storaged_disk *plugin;
@@ -88,6 +94,8 @@ struct Disk {
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err);
 /* Opens the disk that a plugin has described in `spec`, which is borrowed. */
 int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err);
+/* Makes the error for a read or write that has failed with `code`, and returns the error's code. */
+int disk_explain(const Disk *d, int code, bool is_write, uint64_t offset, struct storaged_error *err);
 /* Closes the disk, if it is open. */
 void disk_close(Disk *d);
 
@@ -145,7 +153,5 @@ int disk_open_socket(Disk *d, const char *name, const char *socket, struct stora
 
 /* --- streams that are read or written like a disk (disk-stream.c) */
 
-/*
- * Opens a stream; `fd` is borrowed. A sparse stream has records of data and no holes, and is only used between workers.
- */
-void disk_open_stream(Disk *d, int fd, uint64_t size, bool is_sparse);
+/* Opens a stream; `fd` is borrowed. */
+void disk_open_stream(Disk *d, int fd, uint64_t size);

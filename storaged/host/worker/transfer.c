@@ -7,8 +7,8 @@
  *
  * Between two workers of one node, the exporter instead offers direct access to the source. It sends the descriptor of
  * its file or device, or the socket of its qemu-nbd. The importer then reads the source itself, and answers when it is
- * done. Meanwhile the exporter keeps the volume active. If no direct access is possible, the importer asks for a sparse
- * stream.
+ * done. Meanwhile the exporter keeps the volume active. If only the exporter can read the source, it does so at the
+ * importer's request, into shared memory (disk-shared.c).
  */
 #include "host/worker/transfer.h"
 
@@ -29,6 +29,7 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "host/worker/clusters.h"
+#include "host/worker/disk-shared.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
@@ -48,7 +49,7 @@
 
 typedef enum Answer {
         ANSWER_DONE = 'D',
-        ANSWER_SEND_SPARSE = 'S',
+        ANSWER_SERVE = 'S',
         ANSWER_SEND_PLAIN = 'P',
 } Answer;
 
@@ -220,13 +221,32 @@ static void describe_layers(const struct storaged_disk *disk, Offer *offer)
         digest_layers(json_get(graph, "backing"), offer->lower_layers);
 }
 
+/*
+ * Waits for the importer's next Answer, and returns it. Returns -ECANCELED if the call is cancelled. `failure` is NULL,
+ * or an error that ends the wait, too.
+ */
+static int receive_answer(Transfer *t, const struct storaged_stream *s, const _Atomic int *failure)
+{
+        uint8_t answer;
+        ssize_t n;
+
+        while (poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, POLL_MSEC) <= 0) {
+                if (failure && *failure < 0)
+                        return *failure;
+                if (report(t, 0, 0) != 0)
+                        return -ECANCELED;
+        }
+        n = recv(s->fd, &answer, 1, 0);
+        if (n < 0)
+                return -errno;
+        return n == 0 ? -EPIPE : answer;
+}
+
 /* Offers the importing worker direct access to the source disk. Returns the importer's Answer or a negative errno. */
 static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
 {
         Offer offer = { .bytes = s->bytes, .length = source->size };
         int fd = source->is_file || source->is_device ? source->fd : -1;
-        uint8_t answer;
-        ssize_t n;
         int r = send_size(s, OFFER_MAGIC);
 
         (void) snprintf(offer.name, sizeof(offer.name), "%s", source->name ?: "");
@@ -239,9 +259,9 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
                 fd = clusters_get_fd(source->clusters);
         if (r >= 0)
                 r = frame_send(s->fd, FRAME_CALL, 0, &offer, sizeof(offer), fd);
-        while (r >= 0 && poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, POLL_MSEC) <= 0) {
-                if (report(t, 0, 0) == 0)
-                        continue;
+        if (r >= 0)
+                r = receive_answer(t, s, NULL);
+        if (r == -ECANCELED) {
                 /*
                  * Wait for the importer to hang up, because the volume can't be deactivated while the importer has it
                  * open.
@@ -249,26 +269,40 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
                 (void) has_hung_up(s->fd, RELEASE_MSEC);
                 return fail_cancelled(s, 0, err);
         }
-        if (r >= 0 && (n = recv(s->fd, &answer, 1, 0)) <= 0)
-                r = n < 0 ? -errno : -EPIPE;
-        return r < 0 ? fail_send(s, r, 0, err) : answer;
+        return r < 0 ? fail_send(s, r, 0, err) : r;
+}
+
+/* Reads the source for the importer, until that gives its next Answer. Returns the Answer or a negative errno. */
+static int serve_source(Transfer *t, const struct storaged_stream *s, Disk *source, struct storaged_error *err)
+{
+        DiskServer server = { 0 };
+        int r = disk_server_start(&server, source, s->fd);
+
+        if (r >= 0)
+                r = receive_answer(t, s, &server.result);
+        disk_server_stop(&server);
+        if (server.result < 0)
+                return disk_explain(source, server.result, false, server.failed_at, err);
+        if (r == -ECANCELED)
+                return fail_cancelled(s, 0, err);
+        return r < 0 ? fail_send(s, r, 0, err) : r;
 }
 
 /* Sends the disk's data. An output file gets its size last, so that an interrupted export does not look complete. */
-static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool is_sparse, struct storaged_error *err)
+static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, struct storaged_error *err)
 {
         AUTO(disk_close) Disk target = DISK_INIT;
         off_t at = get_file_position(s->fd, true), end = at + (off_t) source->size;
         Copy c = { .source = source,
                    .target = &target,
-                   .content = is_sparse || at >= 0 ? COPY_TO_ZEROES : COPY_TO_ANYTHING,
+                   .content = at >= 0 ? COPY_TO_ZEROES : COPY_TO_ANYTHING,
                    .grain = at >= 0 ? FILE_GRAIN : IMPORT_GRAIN };
         int r = 0;
 
         if (at >= 0)
                 TRY(disk_open_fd(&target, "the stream", s->fd, (uint64_t) at, err));
         else
-                disk_open_stream(&target, s->fd, 0, is_sparse);
+                disk_open_stream(&target, s->fd, 0);
         target.size = source->size;
         /* A larger send buffer only improves the speed, so a failure is ignored. */
         (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int));
@@ -293,10 +327,12 @@ int transfer_send(Transfer *t, struct storaged_stream *s, const struct storaged_
                 r = make_offer(t, s, &source, err);
         else if ((r = send_size(s, s->bytes)) < 0)
                 return fail_send(s, r, 0, err);
+        if (r == ANSWER_SERVE && disk)
+                r = serve_source(t, s, &source, err);
         s->is_copied = r == ANSWER_DONE;
         if (r < 0 || s->is_copied || !disk)
                 return MIN(r, 0);
-        return send_data(t, s, &source, r == ANSWER_SEND_SPARSE, err);
+        return send_data(t, s, &source, err);
 }
 
 /* --- the importing side: receiving a stream, or reading the offered disk */
@@ -329,7 +365,7 @@ int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error 
         uint64_t bytes;
         int r;
 
-        disk_open_stream(&header, s->fd, sizeof(bytes), false);
+        disk_open_stream(&header, s->fd, sizeof(bytes));
         r = header.ops->read(&header, &bytes, sizeof(bytes), 0);
         if (r < 0)
                 return fail_receive(s, r, err);
@@ -356,6 +392,15 @@ static int answer(const Transfer *t, const struct storaged_stream *s, Answer wha
                                                                                        : fail_receive(s, -errno, err);
 }
 
+static int open_served(const Transfer *t, const struct storaged_stream *s, Disk *d, struct storaged_error *err)
+{
+        int r;
+
+        TRY(answer(t, s, ANSWER_SERVE, err));
+        r = disk_open_shared(d, t->offer.name, s->fd, t->offer.length);
+        return r < 0 ? fail_receive(s, r, err) : 0;
+}
+
 static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, struct storaged_error *err)
 {
         AUTO(closep) int fd = TAKE_FD(t->offered_fd);
@@ -363,10 +408,12 @@ static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, st
 
         if (at >= 0)
                 return disk_open_fd(d, "the stream", s->fd, (uint64_t) at, err);
-        if (fd < 0 && !t->offer.socket[0]) {
-                disk_open_stream(d, s->fd, t->has_offer ? t->offer.length : DISK_ENDLESS, t->has_offer);
-                return answer(t, s, ANSWER_SEND_SPARSE, err);
+        if (!t->has_offer) {
+                disk_open_stream(d, s->fd, DISK_ENDLESS);
+                return 0;
         }
+        if (fd < 0 && !t->offer.socket[0])
+                return open_served(t, s, d, err);
         t->peer = s->fd;
         if (t->offer.socket[0]) {
                 TRY(disk_open_socket(d, t->offer.name, t->offer.socket, err));
@@ -387,15 +434,6 @@ static int fit_target(Disk *target, const Disk *source, struct storaged_error *e
         if (source->size == DISK_ENDLESS || ftruncate(target->fd, (off_t) source->size) == 0)
                 return 0;
         return error_set(err, -errno, MSG(CANNOT_WRITE, "can't write %s: %m"), target->name);
-}
-
-/* Reads the last record of a sparse stream, so that the sender does not find the stream closed too early. */
-static int read_to_end(const Transfer *t, const struct storaged_stream *s, Disk *source, struct storaged_error *err)
-{
-        DiskRun run;
-        int r = t->has_offer ? source->ops->find_run(source, source->size, &run) : 0;
-
-        return r < 0 ? fail_receive(s, r, err) : 0;
 }
 
 /* Returns a bitmap of the blocks that have changed since the target's state, or NULL if they are unknown. */
@@ -434,10 +472,11 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
         r = transfer_run(t, c, err);
         c->source = NULL;
         s->received = source.size;
+        const bool comes_from_peer = source.is_sequential || source.buffers;
         if (r < 0)
-                return c->failed == &source && source.is_sequential ? fail_receive(s, r, err) : r;
+                return c->failed == &source && comes_from_peer ? fail_receive(s, r, err) : r;
         if (source.is_sequential)
-                return read_to_end(t, s, &source, err);
+                return 0;
         if (!t->has_offer)
                 /* Advance the file position as if the data had been read in sequence. */
                 (void) lseek(s->fd, (off_t) (source.base + source.size), SEEK_SET);

@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <limits.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -22,6 +21,7 @@
 #include "host/worker/calls.h"
 #include "host/capabilities.h"
 #include "host/worker/describe.h"
+#include "host/worker/heap.h"
 #include "host/worker/plugin.h"
 #include "host/worker/services.h"
 #include "wire/protocol/frame.h"
@@ -229,9 +229,7 @@ static int process_prepare(int socket)
         (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void) prctl(PR_SET_NAME, "storaged-worker"); /* a number, if it was started through /proc/self/fd */
         (void) signal(SIGPIPE, SIG_IGN);              /* the reader of an exported stream may close it */
-        /* Fixed, otherwise the allocator would keep the megabytes of a single long list forever. */
-        (void) mallopt(M_MMAP_THRESHOLD, 256 * 1024);
-        (void) mallopt(M_TRIM_THRESHOLD, 512 * 1024);
+        heap_keep_little();
         return 0;
 }
 

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "host/worker/copy.h"
+#include "host/worker/disk-shared.h"
 
 #define KIB UINT64_C(1024)
 #define MIB (1024 * KIB)
@@ -294,35 +295,102 @@ static void failures_end_all_threads(void **state)
         memory_deinit(&to);
 }
 
-static void sparse_streams_are_checked(void **state)
+/* Both ends of a disk that one worker serves to another. */
+typedef struct Served {
+        Disk disk;
+        DiskServer server;
+        int connection[2];
+} Served;
+
+static void served_init(Served *s, Memory *source)
 {
-        static const struct {
-                uint64_t words[6];
-                size_t n;
-                int result;
-        } cases[] = {
-                { { MIB + 8, 8, 77, 0, 0 }, 5, 0 },    { { MIB + 8, 8, 77 }, 3, -EPIPE }, /* the sender has died */
-                { { MIB + 8, 16, 77 }, 3, -EPIPE },    { { MIB + 8, 8, 77, MIB, 8, 78 }, 6, -EPROTO },
-                { { 0, DISK_CHUNK + 1 }, 2, -EPROTO },
-        };
+        *s = (Served) { .disk = DISK_INIT };
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, s->connection), 0);
+        assert_int_equal(disk_open_shared(&s->disk, "served", s->connection[0], source->disk.size), 0);
+        assert_int_equal(disk_server_start(&s->server, &source->disk, s->connection[1]), 0);
+}
+
+static void served_deinit(Served *s)
+{
+        disk_close(&s->disk);
+        disk_server_stop(&s->server);
+        assert_int_equal(close(s->connection[0]), 0);
+        assert_int_equal(close(s->connection[1]), 0);
+}
+
+static void a_served_disk_is_copied_without_its_holes(void **state)
+{
+        Memory from, to;
+        Served served;
+        Copy c = { &served.disk, &to.disk, COPY_TO_ZEROES };
 
         (void) state;
-        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-                Disk from = DISK_INIT;
-                Memory to;
-                Copy c = { &from, &to.disk, COPY_TO_ZEROES };
-                int fds[2];
+        memory_init(&from, 1024 * MIB + 512, 24 * MIB);
+        memory_init(&to, from.disk.size, 0);
+        for (uint64_t at = 0; at < from.data_end; at += 4 * KIB)
+                memcpy(from.data + at, &(uint64_t) { at + 1 }, sizeof(at));
+        served_init(&served, &from);
+        assert_int_equal(run(&c), 0);
+        served_deinit(&served);
+        assert_int_equal(served.server.result, 0);
+        assert_int_equal(from.n_read, from.data_end);
+        assert_int_equal(memcmp(from.data, to.data, from.data_end), 0);
+        assert_int_equal(c.sum.checksum, checksum(&from.disk, (CopySum) { 0 }));
+        memory_deinit(&from);
+        memory_deinit(&to);
+}
 
-                assert_int_equal(pipe(fds), 0);
-                assert_int_equal(write(fds[1], cases[i].words, cases[i].n * 8), cases[i].n * 8);
-                assert_int_equal(close(fds[1]), 0);
-                disk_open_stream(&from, fds[0], 8 * MIB, true);
-                memory_init(&to, 8 * MIB, 0);
-                assert_int_equal(run(&c), cases[i].result);
-                assert_true(cases[i].result < 0 || memcmp(to.data + MIB + 8, &cases[i].words[2], 8) == 0);
-                memory_deinit(&to);
-                assert_int_equal(close(fds[0]), 0);
-        }
+/* Does what the exporter does: it stops serving after a failed read, and hangs up. */
+static void *stop_after_failure(void *userdata)
+{
+        Served *s = userdata;
+
+        for (int i = 0; s->server.result == 0 && i < PATIENCE_SECONDS * 1000; i++)
+                (void) usleep(1000);
+        disk_server_stop(&s->server);
+        (void) shutdown(s->connection[1], SHUT_RDWR);
+        return NULL;
+}
+
+static void a_failed_read_of_a_served_disk_fails_both_sides(void **state)
+{
+        Memory from, to;
+        Served served;
+        Copy c = { &served.disk, &to.disk, COPY_TO_ZEROES };
+        pthread_t exporter;
+
+        (void) state;
+        memory_init(&from, 8 * MIB, 8 * MIB);
+        memory_init(&to, 8 * MIB, 0);
+        from.fails_at = 5 * MIB;
+        served_init(&served, &from);
+        assert_int_equal(pthread_create(&exporter, NULL, stop_after_failure, &served), 0);
+        assert_int_equal(run(&c), -EPIPE);
+        assert_int_equal(pthread_join(exporter, NULL), 0);
+        served_deinit(&served);
+        assert_int_equal(served.server.result, -EIO);
+        assert_int_equal(served.server.failed_at, 4 * MIB);
+        assert_int_equal(to.n_flushes, 0);
+        memory_deinit(&from);
+        memory_deinit(&to);
+}
+
+static void a_served_disk_refuses_a_read_beyond_its_end(void **state)
+{
+        Memory from;
+        Served served;
+        pthread_t exporter;
+
+        (void) state;
+        memory_init(&from, MIB, MIB);
+        served_init(&served, &from);
+        assert_int_equal(pthread_create(&exporter, NULL, stop_after_failure, &served), 0);
+        assert_int_equal(served.disk.ops->read(&served.disk, served.disk.buffers, 512, MIB), -EPIPE);
+        assert_int_equal(pthread_join(exporter, NULL), 0);
+        served_deinit(&served);
+        assert_int_equal(served.server.result, -EPROTO);
+        assert_int_equal(from.n_read, 0);
+        memory_deinit(&from);
 }
 
 static uint64_t room, room_limit;
@@ -391,7 +459,9 @@ int main(void)
                 cmocka_unit_test(damage_is_found_before_and_after_the_end_of_writing),
                 cmocka_unit_test(only_blocks_without_a_hash_from_the_storage_are_read),
                 cmocka_unit_test(failures_end_all_threads),
-                cmocka_unit_test(sparse_streams_are_checked),
+                cmocka_unit_test(a_served_disk_is_copied_without_its_holes),
+                cmocka_unit_test(a_failed_read_of_a_served_disk_fails_both_sides),
+                cmocka_unit_test(a_served_disk_refuses_a_read_beyond_its_end),
                 cmocka_unit_test(a_thin_target_gets_its_room_before_each_write),
                 cmocka_unit_test(a_thin_target_gets_room_for_each_cluster_once),
         };
