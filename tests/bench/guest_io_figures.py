@@ -8,9 +8,10 @@ The thin disk's layout, its options in QEMU and its tuning all come from storage
 
     GUEST_IO_MEMORY=/dev/shm GUEST_IO_DISK=/var/tmp     where the volumes are
     GUEST_IO_CASES="disk, 4 TiB"                        only the cases whose names contain this text
-    GUEST_IO_CLUSTERS="256 1024"                        also thin disks with clusters of so many KiB
+    GUEST_IO_LAYOUTS="256/16 1024/1024"                 also thin disks with clusters and cache entries of so many KiB
 """
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -18,9 +19,11 @@ import random
 import re
 import tempfile
 import time
-from typing import Any, Iterator, NamedTuple
+from typing import Any, Callable, Iterator, NamedTuple
 
+from tests.bench import guest_workloads
 from tests.bench.copy_figures import Record
+from tests.bench.guest_workloads import Request
 from tests.lib.base.harness import REPO, GiB, run
 from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, thin_layout
 
@@ -28,12 +31,12 @@ MIB, TIB = 1 << 20, 1 << 40
 ROUNDS = 4  # each has new QEMU processes, because the speed of a process depends on where its memory happens to lie
 TURN_SECONDS = 1.0
 PLACES = {"scattered": 16384, "flushed": 8192, "sequential": 1024, "snapshot": 1024}  # how many, each in a MiB of its own
-OLD_CLUSTER_KIB = 128  # of disks that were created before 0.6.0
+OLD_CLUSTER_KIB = {4 * TIB: 512, 16 * TIB: 1024}  # of the disks that 0.6.0 has created
 
 
 class Work(NamedTuple):
     name: str
-    places: str  # a key of PLACES
+    places: str  # a key of PLACES; "" for a replay
     mode: str  # see virtio-load.c
     target: float | None
     size: int = 4096
@@ -42,6 +45,11 @@ class Work(NamedTuple):
     slices: int = 10  # in each turn
     seconds: float = TURN_SECONDS  # if 0, a turn ends when it has passed its places once
     is_first: bool = False  # each slice writes to places of its own
+    script: Callable[[int], list[Request]] | None = None  # returns the requests of a replay for a disk of that size
+
+
+def replay(name: str, script: Callable[[int], list[Request]], slices: int) -> Work:
+    return Work(name, "", "replay", None, guest_workloads.WRITE_MAX, turns=1, slices=slices, seconds=0, is_first=True, script=script)
 
 
 FIRST_WRITE = Work("first write", "scattered", "series", 0.5, turns=1, slices=4, seconds=0, is_first=True)
@@ -52,6 +60,8 @@ SEQUENTIAL = Work("sequential first write", "sequential", "series", 0.9, MIB, 8,
 ON_1_TIB = (FIRST_WRITE, OVERWRITE, READ, FLUSHED)
 ON_LARGE = (FIRST_WRITE, OVERWRITE._replace(target=0.85), READ._replace(target=0.85), FLUSHED)
 THROUGH_SNAPSHOTS = (READ._replace(target=0.8), FIRST_WRITE)
+OF_GUESTS = (replay("log", guest_workloads.append_to_log, 8), replay("small files", guest_workloads.write_small_files, 8),
+             replay("mkfs", guest_workloads.make_file_system, 1))  # mkfs is the last, because it discards the whole disk
 
 
 def on_one_disk(works: tuple[Work, ...]) -> tuple[Work, ...]:
@@ -70,11 +80,12 @@ class Case(NamedTuple):
     works: tuple[Work, ...]
     snapshots: int = 0
     has_full_size: bool = False  # Proxmox VE's full-size volume is measured too
-    has_old_layout: bool = False  # a disk of an older release is measured too
+    has_old_layout: bool = False  # the layout and the cache of 0.6.0 are measured too
 
     @property
     def name(self) -> str:
-        return f"{self.medium}, {self.size // TIB} TiB" + (f" with {self.snapshots} snapshots" if self.snapshots else "")
+        kind = ", workloads" if self.works == OF_GUESTS else ""
+        return f"{self.medium}{kind}, {self.size // TIB} TiB" + (f" with {self.snapshots} snapshots" if self.snapshots else "")
 
 
 CASES = (Case("memory", TIB, ON_1_TIB, has_full_size=True),
@@ -85,7 +96,8 @@ CASES = (Case("memory", TIB, ON_1_TIB, has_full_size=True),
          Case("disk", TIB, on_one_disk(ON_1_TIB)),
          Case("disk", 4 * TIB, on_one_disk(ON_LARGE)),
          Case("disk", 16 * TIB, on_one_disk(ON_LARGE)),
-         Case("disk", TIB, on_one_disk(THROUGH_SNAPSHOTS), snapshots=5))
+         Case("disk", TIB, on_one_disk(THROUGH_SNAPSHOTS), snapshots=5),
+         *(Case(medium, size, OF_GUESTS, snapshots) for medium in ("memory", "disk") for snapshots in (0, 1) for size in (TIB, 4 * TIB, 16 * TIB)))
 
 
 class Cost(NamedTuple):
@@ -111,7 +123,7 @@ def choose_places(size: int) -> dict[str, list[int]]:
     return places | {"sequential": [i * MIB for i in range(PLACES["sequential"])]}
 
 
-def get_share(offsets: list[int], i: int, count: int) -> list[int]:
+def get_share(offsets: list[Any], i: int, count: int) -> list[Any]:
     return offsets[len(offsets) * i // count:len(offsets) * (i + 1) // count]
 
 
@@ -122,7 +134,8 @@ def read_options() -> tuple[str, str]:
     options = dict(re.findall(r"(\w+)='(\w+)'", driver))
     direct = "on" if options["cache"] in ("none", "directsync") else "off"
     aio = options.get("io", "native")  # storaged leaves this open, and Proxmox VE chooses native AIO on LVM
-    return f"cache.direct={direct},discard={options['discard']},file.aio={aio}", f"detect-zeroes={options['detect_zeroes']}"
+    # The devices ignore discards, because their cost depends on the array, and they would take the blocks of a loop device's file away.
+    return f"cache.direct={direct},discard={options['discard']},file.discard=ignore,file.aio={aio}", f"detect-zeroes={options['detect_zeroes']}"
 
 
 class Volume:
@@ -141,6 +154,9 @@ class Volume:
 
     def translate(self, offsets: list[int]) -> list[int]:
         return offsets
+
+    def translate_requests(self, requests: list[Request]) -> list[Request]:
+        return requests
 
     def start(self) -> None:
         words = []
@@ -167,11 +183,12 @@ class Volume:
         requests, size = (sum(column) for column in zip(*(layer.counters() for layer in self.layers)))
         return [time.clock_gettime(process_clock) * 1e6, requests, size / 1024]
 
-    def measure(self, work: Work, offsets: list[int], ends_turn: bool = True) -> Cost:
-        """Runs one slice. Only the last slice of a series of writes ends with the flush."""
+    def measure(self, work: Work, items: list[Any], ends_turn: bool = True) -> Cost:
+        """Runs one slice, whose items are offsets or the requests of a replay. Only the last slice of a series of writes ends with the flush."""
         mode = "write" if work.mode == "series" and not ends_turn else work.mode
+        numbers = itertools.chain(*self.translate_requests(items)) if work.script else self.translate(items)
         before = self.counters()
-        count, took = self.guest.load(mode, self.translate(offsets), work.size, work.depth, work.seconds / work.slices)
+        count, took = self.guest.load(mode, numbers, work.size, work.depth, work.seconds / work.slices)
         return Cost(count, took, *(now - then for now, then in zip(self.counters(), before)))
 
     def close(self) -> None:
@@ -183,7 +200,7 @@ class Raw(Volume):
     """Has its data as far apart as the thin disk's device has it, because a loop device's file can't have 16 TiB."""
     driver = "raw"
 
-    def __init__(self, folder: str, size: int, places: dict[str, list[int]]) -> None:
+    def __init__(self, folder: str, size: int, places: dict[str, list[int]], scripts: list[Request]) -> None:
         super().__init__("raw", folder, size)
         cluster, end = thin_layout(size).cluster, 0
         self.locations: dict[int, int] = {}
@@ -191,15 +208,25 @@ class Raw(Volume):
             for offset in offsets:
                 self.locations[offset] = end
                 end += MIB if kind == "sequential" else cluster
-        self.layers.append(LoopDevice(folder, end))
+        written = sorted({request.offset // MIB for request in scripts if request.kind == guest_workloads.WRITE})
+        self.mebibytes = {index: end + i * MIB for i, index in enumerate(written)}
+        self.layers.append(LoopDevice(folder, end + len(written) * MIB))
 
     def translate(self, offsets: list[int]) -> list[int]:
         return [self.locations[offset] for offset in offsets]
 
+    def translate_requests(self, requests: list[Request]) -> list[Request]:
+        def locate(request: Request) -> int:
+            return self.mebibytes[request.offset // MIB] + request.offset % MIB if request.kind == guest_workloads.WRITE else 0
+        return [request._replace(offset=locate(request)) for request in requests]
+
 
 class Thin(Volume):
-    def __init__(self, name: str, folder: str, size: int, cluster_kib: int = 0) -> None:
+    """Has storaged's layout and cache entries, unless others are given."""
+
+    def __init__(self, name: str, folder: str, size: int, cluster_kib: int = 0, entry_kib: int = 0) -> None:
         super().__init__(name, folder, size)
+        self.entry_kib = entry_kib
         self.layout = thin_layout(size, cluster_kib << 10)
         self.snapshot()
 
@@ -213,7 +240,12 @@ class Thin(Volume):
     def prepare(self) -> None:
         result = self.guest.tune(self.layers[-1])
         assert result.get("uncached") == 0, f"the tuning has failed, or this machine has too little memory: {json.dumps(result)}"
-        self.guest.load("read", range(0, self.size, self.layout.table_coverage))  # loads the tables
+        if self.entry_kib:
+            refusal = self.guest.qmp("human-monitor-command", command_line=f'qemu-io top "reopen -o l2-cache-entry-size={self.entry_kib}k"')
+            assert not refusal, refusal
+        entries = self.layout.cluster // (self.entry_kib << 10 or self.layout.cache_entry)
+        for first in range(entries):  # loads the tables
+            self.guest.load("read", range(first * self.layout.table_coverage // entries, self.size, self.layout.table_coverage))
 
 
 class FullSize(Volume):
@@ -238,18 +270,27 @@ def processors_apart(volumes: list[Volume]) -> Iterator[None]:
         os.sched_setaffinity(0, allowed)
 
 
-def take_snapshots(volume: Volume, places: dict[str, list[int]], count: int) -> None:
-    """Puts the data that will be read into the lowest layer, which is the worst case. Each later snapshot gets other data."""
+def get_items(work: Work, size: int, places: dict[str, list[int]]) -> list[Any]:
+    return work.script(size) if work.script else places[work.places]
+
+
+def take_snapshots(volume: Volume, case: Case, places: dict[str, list[int]]) -> None:
+    """Puts the data that will be read or replaced into the lowest layer, which is the worst case. Each later snapshot gets other data."""
+    count = case.snapshots
     for i in range(count):
         if i > 0 and len(volume.layers) == 1:
             return
         volume.start()
         with contextlib.closing(volume.guest):
-            volume.measure(FIRST_WRITE, places["snapshot"][i::count] if i else places["scattered"])
+            if case.works == OF_GUESTS:
+                for work in reversed(case.works):
+                    volume.measure(work, get_items(work, case.size, places))
+            else:
+                volume.measure(FIRST_WRITE, places["snapshot"][i::count] if i else places["scattered"])
         volume.snapshot()
 
 
-def run_turn(volumes: list[Volume], work: Work, offsets: list[int], chance: random.Random) -> Turn:
+def run_turn(volumes: list[Volume], work: Work, offsets: list[Any], chance: random.Random) -> Turn:
     """Returns the cost of all slices for each volume. The volumes' order is reversed after each slice."""
     slices: dict[str, list[Cost]] = {volume.name: [] for volume in volumes}
     order = chance.sample(volumes, len(volumes))
@@ -272,7 +313,8 @@ def run_round(volumes: list[Volume], works: tuple[Work, ...], places: dict[str, 
         stack.enter_context(processors_apart(volumes))
         for work in works:
             for i in range(work.turns):
-                offsets = get_share(places[work.places], i, work.turns) if work.is_first else places[work.places]
+                items = get_items(work, volumes[0].size, places)
+                offsets = get_share(items, i, work.turns) if work.is_first else items
                 turns[work].append(run_turn(volumes, work, offsets, chance))
     return turns
 
@@ -290,14 +332,15 @@ def report(record: Record, label: str, work: Work, turns: list[Turn]) -> None:
 
 
 def make_volumes(case: Case, folder: str, places: dict[str, list[int]]) -> Iterator[Volume]:
-    yield Raw(folder, case.size, places)
+    yield Raw(folder, case.size, places, [request for work in case.works if work.script for request in work.script(case.size)])
     yield Thin("thin", folder, case.size)
     if case.has_full_size:
         yield FullSize(folder, case.size)
     if case.has_old_layout:
-        yield Thin("thin of 0.5.0", folder, case.size, OLD_CLUSTER_KIB)
-    for kib in os.environ.get("GUEST_IO_CLUSTERS", "").split():
-        yield Thin(f"clusters of {kib} KiB", folder, case.size, int(kib))
+        kib = OLD_CLUSTER_KIB[case.size]
+        yield Thin("0.6.0", folder, case.size, kib, kib)
+    for layout in os.environ.get("GUEST_IO_LAYOUTS", "").split():
+        yield Thin(f"layout {layout}", folder, case.size, *map(int, layout.split("/")))
 
 
 def measure_case(record: Record, case: Case, parent: str, rounds: int) -> None:
@@ -306,7 +349,7 @@ def measure_case(record: Record, case: Case, parent: str, rounds: int) -> None:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="storaged-bench-", dir=parent))
         volumes = [stack.enter_context(contextlib.closing(volume)) for volume in make_volumes(case, folder, places)]
         for volume in volumes:
-            take_snapshots(volume, places, case.snapshots)
+            take_snapshots(volume, case, places)
         # This round is not counted. It gives the loop devices' files their blocks, which a logical volume has anyway.
         run_round(volumes, tuple(work for work in case.works if work.is_first), places, chance)
         results = [run_round(volumes, case.works, places, chance) for _ in range(rounds)]

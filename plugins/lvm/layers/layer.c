@@ -182,7 +182,11 @@ static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes
 
 uint64_t layer_choose_cluster(const Lvm *l, uint64_t bytes, uint64_t most)
 {
-        return l->is_thin ? layout_inherit_cluster(most ?: LAYOUT_CLUSTER_MAX, bytes) : LAYOUT_CLUSTER_MIN;
+        const uint64_t chosen = layout_choose_cluster(bytes);
+
+        if (!l->is_thin)
+                return LAYOUT_CLUSTER_MIN;
+        return most > 0 && most < chosen ? layout_inherit_cluster(most, bytes) : chosen;
 }
 
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, uint64_t cluster,

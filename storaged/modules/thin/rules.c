@@ -4,6 +4,7 @@
 
 #include <sys/param.h>
 
+#include "wire/image/l2-cache.h"
 #include "wire/image/layout.h"
 
 #define WRITES_IN_FLIGHT 128
@@ -41,7 +42,7 @@
 uint64_t thin_get_write_cost(const ThinFill *f)
 {
         /* Until the header has been read, assume the largest clusters that a disk of this size can have. */
-        const uint64_t cluster = f->cluster ?: layout_choose_cluster(f->limit);
+        const uint64_t cluster = f->cluster ?: layout_get_largest_cluster(f->limit);
 
         return 2 * MAX(cluster, LAYOUT_CLUSTER_MIN);
 }
@@ -309,22 +310,52 @@ uint64_t thin_note_extension(uint64_t extension_usec, uint64_t measured_usec)
 }
 
 #define TUNING_INTERVAL_USEC (60 * USEC_PER_SEC)
+#define TUNING_URGENT_INTERVAL_USEC USEC_PER_SEC
+/* storaged records a disk's new size before QEMU enlarges the image, which Proxmox VE does in a later step. */
+#define TUNING_RESIZE_USEC (10 * USEC_PER_SEC)
 
 bool thin_tuning_is_due(const ThinTuning *t, uint64_t now)
 {
         return !t->is_running && now >= t->next_usec && (t->has_io || t->pause_usec < TUNING_INTERVAL_USEC);
 }
 
+void thin_tuning_note_io(ThinTuning *t, bool was_read, bool was_written)
+{
+        t->has_io |= was_written || (was_read && !t->has_own_reads);
+        t->has_own_reads = false;
+}
+
+void thin_tuning_note_limit(ThinTuning *t, uint64_t limit, uint64_t now)
+{
+        if (t->limit > 0 && limit != t->limit)
+                t->resize_end_usec = now + TUNING_RESIZE_USEC;
+        t->limit = limit;
+}
+
+bool thin_tuning_is_urgent(const ThinTuning *t, const ThinFill *f, const ThinPace *p, uint64_t now)
+{
+        const bool may_cache_parts = f->cluster > L2_CACHE_ENTRY;
+
+        if (!may_cache_parts || t->is_running || now < t->checked_usec + TUNING_URGENT_INTERVAL_USEC)
+                return false;
+        return now < t->resize_end_usec || (t->has_io && thin_is_urgent(f, p));
+}
+
 void thin_tuning_postpone(ThinTuning *t, uint64_t now)
 {
         t->pause_usec = MIN(2 * t->pause_usec + USEC_PER_SEC, TUNING_INTERVAL_USEC);
         t->next_usec = now + t->pause_usec;
+        t->checked_usec = now;
         t->has_io = t->is_running = false;
 }
 
 void thin_tuning_finish(ThinTuning *t, uint64_t fingerprint, uint64_t now)
 {
         *t = (ThinTuning) { .fingerprint = fingerprint,
+                            .limit = t->limit,
+                            .resize_end_usec = t->resize_end_usec,
+                            .checked_usec = now,
                             .next_usec = now + TUNING_INTERVAL_USEC,
-                            .pause_usec = TUNING_INTERVAL_USEC };
+                            .pause_usec = TUNING_INTERVAL_USEC,
+                            .has_own_reads = true };
 }

@@ -27,7 +27,10 @@ static bool is_due(const ThinDisk *d, uint64_t now)
 
         if (!can_ask || !d->is_drive || d->is_raw)
                 return false;
-        return is_large(d) && has_answered && !is_full && thin_tuning_is_due(&d->tuning, now);
+        if (!is_large(d) || !has_answered || is_full)
+                return false;
+        return thin_tuning_is_due(&d->tuning, now) ||
+               thin_tuning_is_urgent(&d->tuning, &d->fill, &d->storage->pace, now);
 }
 
 /* Returns the guest that has waited longest for its tuning, or NULL. */
@@ -97,6 +100,11 @@ static const BackgroundTask tune_background_task = { .name = "tune", .id = "thin
 
 void thin_tune(Core *c)
 {
-        if (next_guest(thin_module_state(c)->watch))
+        ThinWatch *w = thin_module_state(c)->watch;
+        const uint64_t now = now_usec();
+
+        VEC_EACH (d, &w->disks)
+                thin_tuning_note_limit(&d->tuning, d->listed_limit, now);
+        if (next_guest(w))
                 background_task_schedule(c, &tune_background_task, 0);
 }

@@ -3,8 +3,8 @@
  * Chooses the cluster size of a qcow2 image, and derives the sizes of its tables.
  *
  * QEMU checks that a write hits none of the image's L2 tables, by comparing it with each of them. Clusters of twice the
- * size need a quarter of the tables, but a scattered write then takes twice the space. So a disk gets the smallest
- * clusters that keep its tables few.
+ * size need a quarter of the tables, but a scattered write then takes twice the space, and a flush writes twice the
+ * metadata. So a disk gets the smallest clusters that keep its tables few.
  */
 #include "wire/image/layout.h"
 
@@ -18,27 +18,29 @@
 #define REFCOUNT_TABLE_ENTRY_BYTES 8
 #define SPARE_CLUSTERS 4 /* the header, and what rounding may add */
 
-/*
- * Disks up to this size keep the smallest clusters, although they have up to 1024 tables. Only those clusters have
- * subclusters of 4 KiB, which a guest's block fills without any copying.
- */
-#define SMALL_DISK_MAX (UINT64_C(1) << 40)
-#define TABLES_MAX 512
+/* With this many tables, the check takes about a tenth of QEMU's time for a write. */
+#define TABLES_MAX 1024
 
 uint64_t layout_choose_cluster(uint64_t disk_bytes)
 {
         uint64_t cluster = LAYOUT_CLUSTER_MIN;
 
-        if (disk_bytes <= SMALL_DISK_MAX)
-                return cluster;
         while (cluster < LAYOUT_CLUSTER_MAX && disk_bytes > TABLES_MAX * layout_get_table_coverage(cluster))
                 cluster *= 2;
         return cluster;
 }
 
+uint64_t layout_get_largest_cluster(uint64_t disk_bytes)
+{
+        if (disk_bytes <= LAYOUT_SMALL_DISK_MAX)
+                return LAYOUT_CLUSTER_MIN;
+        /* Release 0.6.0 has given such a disk half as many tables. */
+        return layout_choose_cluster(2 * MIN(disk_bytes, UINT64_MAX / 2));
+}
+
 uint64_t layout_inherit_cluster(uint64_t found, uint64_t disk_bytes)
 {
-        const uint64_t largest = layout_choose_cluster(disk_bytes);
+        const uint64_t largest = layout_get_largest_cluster(disk_bytes);
 
         return MAX(LAYOUT_CLUSTER_MIN, MIN(found, largest));
 }

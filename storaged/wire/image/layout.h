@@ -9,14 +9,16 @@
 #define LAYOUT_CLUSTER_MIN \
         (UINT64_C(128) << 10) /* also the size of all disks that releases before 0.6.0 have created */
 #define LAYOUT_CLUSTER_MAX (UINT64_C(1) << 20)
+#define LAYOUT_SMALL_DISK_MAX (UINT64_C(1) << 40) /* disks up to this size have the smallest clusters */
 #define LAYOUT_OPTIONS_SIZE 64
 
 /* Returns the cluster size for a new thin disk. */
 uint64_t layout_choose_cluster(uint64_t disk_bytes);
+/* Returns the largest cluster size that any release has given to a disk of this size. */
+uint64_t layout_get_largest_cluster(uint64_t disk_bytes);
 /*
- * Returns the cluster size for a further layer of a disk, a layer's replacement, a linked clone or a copy. `found`
- * comes from the header of the existing layer. The result differs from it only if another program has created that
- * layer.
+ * Returns the cluster size for a further layer of a disk, a layer's replacement or a linked clone. `found` comes from
+ * the header of the existing layer. The result differs from it only if another program has created that layer.
  */
 uint64_t layout_inherit_cluster(uint64_t found, uint64_t disk_bytes);
 

@@ -40,18 +40,18 @@ class Layout(ThinCase):
         self.free_at_the_end(100)
         guest = Filler(self, self.alloc(1, 100, "4T"), 300)
         self.addCleanup(self.on, 1, f"{GUEST} end {guest.name}")
-        self.assertEqual(self.clusters(guest.volume), [512])
+        self.assertEqual(self.clusters(guest.volume), [256])
         guest.start(1)
         wait_until(lambda: self.extensions(1, guest), "the disk grows", PATIENCE, 1)
         for name in "first", "second":
             self.run_on(1, f"pvesm snapshot add {guest.volume} {name}")
-        self.assertEqual(self.clusters(guest.volume), [512] * 3)
+        self.assertEqual(self.clusters(guest.volume), [256] * 3)
         for name in "second", "first":  # QEMU merges a lower layer in steps of 512 KiB, which would take a lab node too long
             self.run_on(1, f"pvesm snapshot remove {guest.volume} {name}")
         self.assertEqual(guest.said(), "", "the guest had finished before the merges did")
         self.run_on(1, f"pvesm move {guest.volume} two --delete 1")
         guest.volume, guest.disk = guest.volume.replace("ibm", "two"), guest.disk.replace("ibm", "two")
-        self.assertEqual(self.clusters(guest.volume), [512])
+        self.assertEqual(self.clusters(guest.volume), [256])
         guest.finish()
 
     def scattered_file(self, name):
@@ -71,7 +71,7 @@ class Layout(ThinCase):
         self.run_on(1, "qemu-img compare -U /share/small.qcow2 $(pvesm path two:vm-106-disk-0.qcow2)")
 
     def test_a_stopped_disk_keeps_scattered_data_through_a_move_merges_and_a_reclaim(self):
-        """Each write takes a cluster of 1 MiB, which is eight blocks of the copy engine."""
+        """Each write takes a cluster of 512 KiB, which is four blocks of the copy engine."""
         self.add_second_storage()
         source, first, volume = self.scattered_file("scattered.qcow2"), "two:vm-101-disk-0.qcow2", "ibm:vm-101-disk-0.qcow2"
         self.free_at_the_end(101)
@@ -79,20 +79,20 @@ class Layout(ThinCase):
         writes = " ".join(f"-c 'write -q -P 7 {i}M 4k'" for i in range(300))
         self.run_on(1, f"set -e; pvesm activate {first}; qemu-io {writes} $(pvesm path {first}); pvesm deactivate {first}")
         self.run_on(1, f"pvesm move {first} ibm --delete 1")
-        self.assertEqual(self.stopped_clusters(volume), [1024])
+        self.assertEqual(self.stopped_clusters(volume), [512])
 
         def change(command):
             run("qemu-io", "-c", command, source)
             self.run_on(1, f"pvesm activate {volume}; qemu-io -d unmap -c '{command}' $(pvesm path {volume}); pvesm deactivate {volume}")
 
         self.run_on(1, f"pvesm snapshot add {volume} first; pvesm snapshot rollback {volume} first")
-        self.assertEqual(self.stopped_clusters(volume), [1024] * 2)
+        self.assertEqual(self.stopped_clusters(volume), [512] * 2)
         change("write -P 8 2k 4k")
         self.run_on(1, f"pvesm snapshot remove {volume} first")
         change("write -zu 1M 200M")
         self.run_on(1, f"pvesm reclaim {volume}")
         self.assertLess(self.lv_sizes()[volume[4:]], 150 * MIB)
-        self.assertEqual(self.clusters(volume), [1024])
+        self.assertEqual(self.clusters(volume), [512])
         self.run_on(1, f"qemu-img compare -U /share/scattered.qcow2 $(pvesm path {volume})")
 
     def test_a_new_disk_gets_all_its_large_tables(self):

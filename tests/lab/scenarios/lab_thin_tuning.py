@@ -64,6 +64,17 @@ class Tuning(ThinCase):
         self.wait_for_caches(guest, [PARTIAL] * 2)
         guest.finish()
 
+    def test_large_tables_are_cached_in_parts_until_the_disk_is_enlarged(self):
+        self.run_on(1, "pvesm set ibm --thin-step 144")  # for tables of 69 MiB
+        self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
+        guest = self.filler(103, 1, size="1100G")
+        guest.start(1)
+        guest.wait_done()
+        self.wait_for_caches(guest, [FULL])
+        self.run_on(1, f"pvesm resize {guest.volume} 1200G")
+        self.wait_for_caches(guest, [2 * FULL])
+        guest.finish()
+
     def test_under_libvirt(self):
         libvirt.up(self.lab)
         guest = self.filler(102, 1, size="260G")

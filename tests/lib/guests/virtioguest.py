@@ -42,6 +42,11 @@ class LoopDevice:
         fields = [int(field) for field in pathlib.Path(f"/sys/block/{self.path[5:]}/stat").read_text("ascii").split()]
         return fields[0] + fields[1] + fields[4] + fields[5], (fields[2] + fields[6]) * 512
 
+    def resize(self, size):
+        self.size = size
+        self.file.truncate(size)
+        run("losetup", "--set-capacity", self.path)
+
     def format(self, size, options, backing=None):
         """Creates a qcow2 image. This writes to the file, which is much faster than writing to the device."""
         below = ("-u", "-b", backing.path, "-F", "qcow2") if backing else ()

@@ -52,7 +52,7 @@ class Guest(DaemonTest):
         device = self.disk(4 * TIB)
         before, offsets = self.end(device), range(4096, 4 * TIB, 16 * GiB)
         self.write(device, offsets)
-        self.assertEqual(self.end(device) - before, len(offsets) * 512 << 10)
+        self.assertEqual(self.end(device) - before, len(offsets) * 256 << 10)
 
     def test_a_layer_of_proxmox_above_large_clusters_can_be_merged(self):
         base = self.disk(4 * TIB)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: no-lost-write
 """The helpers size the L2 cache of a real QEMU, and change nothing else (decision 0112). lab_thin_tuning.py tests when they are called."""
 import concurrent.futures
 import itertools
@@ -10,19 +11,22 @@ import unittest
 
 from tests.lib.base.harness import DaemonTest, GiB, main, needs_root, run, wait_until
 from tests.lib.guests.libvirtd import Libvirtd, has_libvirt
-from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, call_helper
+from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, call_helper, thin_layout
 
 SIZE = 300 * GiB
+LARGE, LARGE_TABLE = 1100 * GiB, 256 << 10  # a disk with large clusters, and the size of its clusters and tables
 FULL, PARTIAL = 128 << 10, 4 << 10  # QEMU loads whole tables only into a cache that has room for all of them
 
 
 class TuningCase(DaemonTest):
-    gibs = itertools.count(100)
+    def setUp(self):
+        super().setUp()
+        self.gibs = itertools.count(100, 4)  # each lies in another table
 
-    def disk(self, backing=None):
+    def disk(self, backing=None, size=SIZE):
         device = LoopDevice(self.tmp, 2 * GiB)
         self.addCleanup(device.close)
-        device.format_thin(SIZE, backing)
+        device.format_thin(size, backing)
         return device
 
     def huge_disk(self):
@@ -144,6 +148,68 @@ class Qemu(TuningCase):
         top = self.huge_disk()
         self.assertEqual(self.with_drive(top).tune(top)["uncached"], 0)
 
+    def test_a_flush_writes_only_a_part_of_a_large_table(self):
+        top = self.disk(size=LARGE)
+        guest = self.with_drive(top)
+        guest.tune(top)
+        guest.load("flush", [0])
+        before = top.counters()[1]
+        guest.load("flush", [1 << 20])
+        subcluster, reference_counts = LARGE_TABLE // 32, LARGE_TABLE
+        self.assertEqual(top.counters()[1] - before, subcluster + reference_counts + FULL)
+
+    def write_after_a_full_device(self, guest, device, without_table):
+        """QEMU fails to allocate a table at the end of the device. Then it gets space, and writes on without a flush (decision 0076)."""
+        guest.load("flush", [0])
+        end = json.loads(run("qemu-img", "check", "-U", "-T", "none", "--output=json", device.path).out)["image-end-offset"]
+        device.resize(end)
+        guest.qmp("human-monitor-command", command_line=f'qemu-io top "write -q {without_table} 4k"')
+        self.assertGreater(guest.qmp("query-blockstats")[0]["parent"]["stats"]["wr_highest_offset"], end, "QEMU has not reached the end")
+        device.resize(2 * GiB)
+        block = (1 << 20) + FULL  # it lands where the second part of that table would be
+        guest.load("series", [block])
+        guest.load("verify", [block])
+
+    def test_a_resume_without_a_flush_loses_nothing_after_a_resize(self):
+        top = self.disk(size=LARGE)
+        guest = self.with_drive(top)
+        fingerprint = guest.tune(top)["fingerprint"]
+        self.assertEqual(self.caches(guest, top), [FULL])
+        guest.qmp("block_resize", device="top", size=LARGE + 4 * GiB)
+        fingerprint = guest.tune(top, fingerprint)["fingerprint"]
+        self.write_after_a_full_device(guest, top, LARGE)
+        self.assertEqual(self.caches(guest, top), [LARGE_TABLE])
+        guest.load("flush", [LARGE])  # now the disk has all its tables again
+        guest.tune(top, fingerprint)
+        self.assertEqual(self.caches(guest, top), [FULL])
+
+    def test_a_resume_without_a_flush_loses_nothing_on_a_disk_without_tables(self):
+        top = LoopDevice(self.tmp, 2 * GiB)
+        self.addCleanup(top.close)
+        run("qemu-img", "create", "-q", "-f", "qcow2", "-o", thin_layout(LARGE).options, top.path, str(LARGE))
+        guest = self.with_drive(top)
+        guest.tune(top)
+        self.write_after_a_full_device(guest, top, 8 * GiB)
+
+    def test_a_resume_without_a_flush_loses_nothing_after_an_internal_snapshot(self):
+        top = self.disk(size=LARGE)
+        guest = self.with_drive(top)
+        fingerprint = guest.tune(top)["fingerprint"]
+        guest.qmp("blockdev-snapshot-internal-sync", device="top", name="inside")
+        guest.tune(top, fingerprint)
+        self.write_after_a_full_device(guest, top, 8 * GiB)
+
+    def test_a_snapshots_layer_gets_whole_tables_again(self):
+        """A merge may enlarge that layer."""
+        base = self.disk(size=LARGE)
+        top = self.disk(base, LARGE)
+        guest = self.guest("-blockdev", json.dumps(proxmox_layer(base, "base", **{"node-name": "top"})))
+        guest.tune(base)
+        guest.qmp("blockdev-add", **proxmox_layer(top, "new", backing=None))
+        guest.qmp("blockdev-snapshot", node="top", overlay="fnew")
+        guest.tune(top)
+        self.assertEqual(self.caches(guest, top, base), [FULL, LARGE_TABLE])
+
     def test_paused_and_migrating_guests_are_left_alone(self):
         top = self.disk()
         guest = self.with_drive(top)
@@ -238,6 +304,15 @@ class Libvirt(TuningCase):
         self.assertEqual(self.caches(top), [PARTIAL])
         self.tune(top, fingerprint)
         self.assertEqual(self.caches(top), [FULL])
+
+    def test_large_tables_are_cached_in_parts_until_the_disk_is_enlarged(self):
+        top = self.disk(size=LARGE)
+        self.start(self.call("new-disk", path=top.path, format="qcow2", disk="vda", size=LARGE))
+        self.tune(top)
+        self.assertEqual(self.caches(top), [FULL])
+        self.virsh("blockresize", "g", "vda", "1104G")
+        self.tune(top)  # as after a restart of storaged, which does not know what it has set
+        self.assertEqual(self.caches(top), [LARGE_TABLE])
 
     def test_an_existing_guest_is_tuned_and_libvirts_jobs_still_work(self):
         base = self.disk()

@@ -17,15 +17,30 @@
 static void larger_disks_get_larger_clusters(void **state)
 {
         static const uint64_t rows[][2] = {
-                { 0, 128 * KIB },       { TIB, 128 * KIB },           { TIB + 512, 256 * KIB },
-                { 2 * TIB, 256 * KIB }, { 2 * TIB + 512, 512 * KIB }, { 4 * TIB, 512 * KIB },
-                { 8 * TIB, 512 * KIB }, { 8 * TIB + 512, MIB },       { 16 * TIB, MIB },
-                { INT64_MAX, MIB },
+                { 0, 128 * KIB },        { TIB, 128 * KIB },           { TIB + 512, 256 * KIB },
+                { 4 * TIB, 256 * KIB },  { 4 * TIB + 512, 512 * KIB }, { 16 * TIB, 512 * KIB },
+                { 16 * TIB + 512, MIB }, { INT64_MAX, MIB },
         };
 
         (void) state;
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
                 assert_int_equal(layout_choose_cluster(rows[i][0]), rows[i][1]);
+}
+
+/* These are the sizes that 0.6.0 has chosen. */
+static void the_largest_clusters_are_those_of_earlier_disks(void **state)
+{
+        static const uint64_t rows[][2] = {
+                { 0, 128 * KIB },       { TIB, 128 * KIB },           { TIB + 512, 256 * KIB },
+                { 2 * TIB, 256 * KIB }, { 2 * TIB + 512, 512 * KIB }, { 8 * TIB, 512 * KIB },
+                { 8 * TIB + 512, MIB }, { UINT64_MAX, MIB },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+                assert_int_equal(layout_get_largest_cluster(rows[i][0]), rows[i][1]);
+                assert_int_equal(layout_inherit_cluster(rows[i][1], rows[i][0]), rows[i][1]);
+        }
 }
 
 static void a_further_layer_keeps_the_disks_layout(void **state)
@@ -71,7 +86,7 @@ static void a_full_image_of_any_layout_fits_where_the_old_one_does(void **state)
 {
         (void) state;
         for (uint64_t bytes = TIB + 512; bytes < 1024 * TIB; bytes += bytes / 64)
-                for (uint64_t cluster = 256 * KIB; cluster <= layout_choose_cluster(bytes); cluster *= 2)
+                for (uint64_t cluster = 256 * KIB; cluster <= layout_get_largest_cluster(bytes); cluster *= 2)
                         assert_true(layout_get_full_size(cluster, bytes) + 64 * 2 * cluster <=
                                     layout_get_full_size(128 * KIB, bytes));
 }
@@ -80,6 +95,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(larger_disks_get_larger_clusters),
+                cmocka_unit_test(the_largest_clusters_are_those_of_earlier_disks),
                 cmocka_unit_test(a_further_layer_keeps_the_disks_layout),
                 cmocka_unit_test(a_layer_above_a_foreign_image_gets_one_of_our_layouts),
                 cmocka_unit_test(the_tables_shrink_as_the_clusters_grow),
