@@ -7,7 +7,7 @@ Each volume has its own QEMU with a virtio disk. Loop devices stand for the logi
 The thin disk's layout, its options in QEMU and its tuning all come from storaged's own code.
 
     GUEST_IO_MEMORY=/dev/shm GUEST_IO_DISK=/var/tmp     where the volumes are
-    GUEST_IO_CASES="disk, 4 TiB"                        only the cases whose names contain this text
+    GUEST_IO_CASES="disk, 4 TiB;workloads"              only the cases whose names contain one of these texts
     GUEST_IO_LAYOUTS="256/16 1024/1024"                 also thin disks with clusters and cache entries of so many KiB
 """
 import contextlib
@@ -17,6 +17,7 @@ import os
 import pathlib
 import random
 import re
+import statistics
 import tempfile
 import time
 from typing import Any, Callable, Iterator, NamedTuple
@@ -29,8 +30,11 @@ from tests.lib.guests.virtioguest import LoopDevice, VirtioGuest, thin_layout
 
 MIB, TIB = 1 << 20, 1 << 40
 ROUNDS = 4  # each has new QEMU processes, because the speed of a process depends on where its memory happens to lie
-TURN_SECONDS = 1.0
+TURN_SECONDS = 0.5
+OF_1_TIB = 0.7  # the target for a larger disk's speed, relative to that of 1 TiB
+OF_OLD_LAYOUT = 2  # the target for flushed first writes, relative to 0.6.0
 PLACES = {"scattered": 16384, "flushed": 8192, "sequential": 1024, "snapshot": 1024}  # how many, each in a MiB of its own
+OLD_NAME = "thin of 0.6.0"
 OLD_CLUSTER_KIB = {4 * TIB: 512, 16 * TIB: 1024}  # of the disks that 0.6.0 has created
 
 
@@ -90,12 +94,12 @@ class Case(NamedTuple):
 
 CASES = (Case("memory", TIB, ON_1_TIB, has_full_size=True),
          Case("memory", 4 * TIB, ON_LARGE, has_old_layout=True),
-         Case("memory", 16 * TIB, (*ON_LARGE, SEQUENTIAL)),
+         Case("memory", 16 * TIB, (*ON_LARGE, SEQUENTIAL), has_old_layout=True),
          Case("memory", TIB, THROUGH_SNAPSHOTS, snapshots=5),
          Case("memory", 16 * TIB, THROUGH_SNAPSHOTS, snapshots=5),
          Case("disk", TIB, on_one_disk(ON_1_TIB)),
-         Case("disk", 4 * TIB, on_one_disk(ON_LARGE)),
-         Case("disk", 16 * TIB, on_one_disk(ON_LARGE)),
+         Case("disk", 4 * TIB, on_one_disk(ON_LARGE), has_old_layout=True),
+         Case("disk", 16 * TIB, on_one_disk(ON_LARGE), has_old_layout=True),
          Case("disk", TIB, on_one_disk(THROUGH_SNAPSHOTS), snapshots=5),
          *(Case(medium, size, OF_GUESTS, snapshots) for medium in ("memory", "disk") for snapshots in (0, 1) for size in (TIB, 4 * TIB, 16 * TIB)))
 
@@ -329,6 +333,9 @@ def report(record: Record, label: str, work: Work, turns: list[Turn]) -> None:
         record(f"{label} {name}, QEMU's CPU µs a request", "µs", [cost.cpu_usec / cost.requests for cost in costs], digits=1)
         record(f"{label} {name}, device requests", "requests", [cost.device_requests / cost.requests for cost in costs])
         record(f"{label} {name}, device KiB", "KiB", [cost.device_kib / cost.requests for cost in costs], digits=0)
+    if OLD_NAME in turns[0]:
+        speedups = [turn["thin"].speed / turn[OLD_NAME].speed for turn in turns]
+        record(f"{label} thin, of {OLD_NAME}", "", speedups, OF_OLD_LAYOUT if work == FLUSHED else None, at_least=True)
 
 
 def make_volumes(case: Case, folder: str, places: dict[str, list[int]]) -> Iterator[Volume]:
@@ -338,12 +345,13 @@ def make_volumes(case: Case, folder: str, places: dict[str, list[int]]) -> Itera
         yield FullSize(folder, case.size)
     if case.has_old_layout:
         kib = OLD_CLUSTER_KIB[case.size]
-        yield Thin("0.6.0", folder, case.size, kib, kib)
+        yield Thin(OLD_NAME, folder, case.size, kib, kib)
     for layout in os.environ.get("GUEST_IO_LAYOUTS", "").split():
         yield Thin(f"layout {layout}", folder, case.size, *map(int, layout.split("/")))
 
 
-def measure_case(record: Record, case: Case, parent: str, rounds: int) -> None:
+def measure_case(record: Record, case: Case, parent: str, rounds: int) -> dict[str, list[float]]:
+    """Returns for each work the thin disk's speeds, as fractions of the raw volume's."""
     places, chance = choose_places(case.size), random.Random(case.name)
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="storaged-bench-", dir=parent))
@@ -353,8 +361,12 @@ def measure_case(record: Record, case: Case, parent: str, rounds: int) -> None:
         # This round is not counted. It gives the loop devices' files their blocks, which a logical volume has anyway.
         run_round(volumes, tuple(work for work in case.works if work.is_first), places, chance)
         results = [run_round(volumes, case.works, places, chance) for _ in range(rounds)]
+    fractions = {}
     for work in case.works:
-        report(record, f"{case.name}, {work.name}:", work, [turn for result in results for turn in result[work]])
+        turns = [turn for result in results for turn in result[work]]
+        report(record, f"{case.name}, {work.name}:", work, turns)
+        fractions[work.name] = [turn["thin"].speed / turn["raw"].speed for turn in turns]
+    return fractions
 
 
 def figures(bench: Any, record: Record) -> None:
@@ -363,6 +375,13 @@ def figures(bench: Any, record: Record) -> None:
         kind = run("stat", "--file-system", "--format=%T", parent).out.strip()
         if (kind == "tmpfs") != (medium == "memory"):
             raise ValueError(f"{parent} is on {kind}, so it can't stand for {medium}: name another directory in GUEST_IO_{medium.upper()}")
+    measured: dict[str, dict[str, list[float]]] = {}
     for case in CASES:
-        if os.environ.get("GUEST_IO_CASES", "") in case.name + ",":
-            measure_case(record, case, media[case.medium], 1 if bench.quick else ROUNDS)
+        if not any(text in case.name + "," for text in os.environ.get("GUEST_IO_CASES", "").split(";")):
+            continue
+        small = measured.get(case._replace(size=TIB).name, {})
+        measured[case.name] = measure_case(record, case, media[case.medium], 1 if bench.quick else ROUNDS)
+        for work, fractions in measured[case.name].items():
+            if work in small:
+                ratios = [fraction / statistics.median(small[work]) for fraction in fractions]
+                record(f"{case.name}, {work}: thin, of 1 TiB", "", ratios, OF_1_TIB, at_least=True)
