@@ -287,8 +287,8 @@ def take_snapshots(volume: Volume, case: Case, places: dict[str, list[int]]) -> 
         volume.start()
         with contextlib.closing(volume.guest):
             if case.works == OF_GUESTS:
-                for work in reversed(case.works):
-                    volume.measure(work, get_items(work, case.size, places))
+                for work in case.works:
+                    volume.measure(work, [request for request in get_items(work, case.size, places) if request.kind == guest_workloads.WRITE])
             else:
                 volume.measure(FIRST_WRITE, places["snapshot"][i::count] if i else places["scattered"])
         volume.snapshot()

@@ -78,6 +78,20 @@ with rbd.Image(ctx, 'vm-900-disk-0') as image:
         for copy in self.d.volids("two"):
             self.d.pvesm("free", copy)
 
+    def test_a_copy_to_another_type_of_storage_can_be_cancelled_and_repeated(self):
+        volume = self.d.alloc("one", 550, size="64M")
+        for offset in 512, 30 * MiB:
+            self.write(volume, offset, 21 * MiB, offset)
+        upid = self.d.post(self.d.at("one", "/content/" + volume), target="files", bwlimit=1)
+        wait_until(lambda: self.d.get(self.d.task(upid) + "/status").get("progress", {}).get("done"), "the copy begins", PATIENCE, 0.05)
+        self.d.delete(self.d.task(upid))
+        self.assertEqual((self.failure(upid), self.d.volids("files")), ("received interrupt", []))
+        self.d.pvesm("copy", volume, "files")
+        [copy] = self.d.volids("files")
+        self.qemu("qemu-img", "compare", self.d.path(volume), self.d.path(copy))
+        self.assertLess(os.stat(self.d.path(copy)).st_blocks * 512, 44 * MiB)
+        self.d.pvesm("free", volume)
+
     def test_a_tebibyte_of_holes_is_skipped(self):
         volume = self.d.alloc("files", 600, size="1024G")
         self.write(volume, 700 * 1024 * MiB + 512, MiB)
