@@ -64,7 +64,7 @@ class Guest(DaemonTest):
         self.write(top, new, old)
         run("qemu-img", "commit", "-d", "-t", "none", top.path, timeout=300)
         self.write(base, [MIB], [*old, *new])
-        self.assertLess(self.end(base), 160 * MIB)
+        self.assertLess(self.end(base), (256 + 32) * MIB)  # its tables, and the data
 
 
 if __name__ == "__main__":
