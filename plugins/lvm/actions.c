@@ -26,6 +26,7 @@
 #include "common-lvm/stray-record.h"
 #include "common-lvm/stray.h"
 #include "common-lvm/writer.h"
+#include "lvm/blank.h"
 #include "lvm/discard.h"
 #include "lvm/fencing/fencing.h"
 #include "lvm/follow-pvmove.h"
@@ -92,6 +93,14 @@ static int device_arg(const Act *a, const char **ret)
 }
 
 /* --- what is on a device */
+
+static int check_blank(Act *a)
+{
+        const char *device = NULL;
+
+        TRY(device_arg(a, &device));
+        return blank_examine(device, &a->answer, a->err);
+}
 
 /*
  * Wipes the signature that the caller named, and refuses all others. O_EXCL fails if the device is mounted or part of
@@ -887,6 +896,7 @@ static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST
 static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, P_SHARED, { 0 } };
 static const struct storaged_property p_extend[] = { P_VG, P_DEVICE, P_WIPE, { 0 } };
 static const struct storaged_property p_device[] = { P_VG, P_DEVICE, { 0 } };
+static const struct storaged_property p_only_device[] = { P_DEVICE, { 0 } };
 static const struct storaged_property p_rename[] = { P_DEVICE,
                                                      { .name = "new-path",
                                                        .type = STORAGED_PROPERTY_STRING,
@@ -957,6 +967,7 @@ static const struct {
         { "host-check", host_check },
         { "host-setup", host_setup },
         { "check-rename", check_rename },
+        { "check-blank", check_blank },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
         { "vg-reduce", vg_reduce, .is_changing = true },
@@ -1016,6 +1027,7 @@ const struct storaged_action lvm_actions[] = {
         { "check-discard", "Check that all devices of a volume group support discard.", READ | SERIES, p_vg },
         { "host-check", "Tell whether host-setup would change anything.", READ | SERIES, p_none },
         { "host-setup", "Let this node's own LVM use volume groups with locks.", SERIES, p_none },
+        { "check-blank", "Look for data and reservation keys on a LUN.", READ | SLOW | SERIES, p_only_device },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },
         { "vg-extend", "Add an empty LUN to a volume group.", SLOW, p_extend },
         { "vg-reduce", "Remove an unused LUN from a volume group.", SLOW, p_device },

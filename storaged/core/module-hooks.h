@@ -173,8 +173,6 @@ typedef struct ModuleHooks {
         int (*check_array_is_safe)(Job *j, json_object *lun, struct storaged_error *err);
         /* Returns 0 if the LUN's array has passed a test with its present firmware, 1 if not, or an error. */
         int (*needs_array_test)(Job *j, json_object *lun, struct storaged_error *err);
-        /* Refuses a LUN that shows any data or reservation key. `view` is the LUN as `node` sees it. */
-        int (*check_lun_is_blank)(Job *j, const char *node, json_object *view, struct storaged_error *err);
         /* Tests the array of an empty LUN, and logs the verdict. `nodes` is a list with commas, or NULL for all. */
         int (*test_array)(Job *j, const char *wwid, const char *nodes, struct storaged_error *err);
         /* Refuses to use or remove a LUN that is being tested. */

@@ -27,7 +27,6 @@ const Module lun_test_module = {
                 .check_array_fences = job_verdicts_check_fences,
                 .check_array_is_safe = job_verdicts_check_safe,
                 .needs_array_test = job_verdicts_need_test,
-                .check_lun_is_blank = job_order_check_blank,
                 .test_array = job_lun_test_array,
                 .check_lun_not_tested = job_lun_test_check_none,
                 .list_tested_luns = job_lun_test_list_luns,

@@ -177,27 +177,14 @@ int job_order_find_devices(Job *j, LunTest *t, struct storaged_error *err)
         return 0;
 }
 
-static int ask_about_lun(Job *j, const char *action, const char *node, json_object *view, json_object **ret,
-                         struct storaged_error *err)
+int job_order_facts(Job *j, const char *node, json_object *view, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *device = order_name_device(view);
         const JobAction a = { .type = VOLUME_GROUP_PLUGIN,
-                              .action = action,
+                              .action = "lun-test-facts",
                               .node = node,
                               .is_question = true,
                               .args = { { "wwid", json_get_string(view, "wwid") }, { "device", device } } };
 
         return act(j, &a, ret, err);
-}
-
-int job_order_facts(Job *j, const char *node, json_object *view, json_object **ret, struct storaged_error *err)
-{
-        return ask_about_lun(j, "lun-test-facts", node, view, ret, err);
-}
-
-int job_order_check_blank(Job *j, const char *node, json_object *view, struct storaged_error *err)
-{
-        AUTO_JSON *facts = NULL;
-
-        return ask_about_lun(j, "lun-test-check", node, view, &facts, err);
 }

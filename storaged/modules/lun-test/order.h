@@ -39,5 +39,3 @@ void order_take_devices(LunTest *t, json_object *lun);
 int job_order_find_devices(Job *j, LunTest *t, struct storaged_error *err);
 /* Reads the facts of any LUN on one node, without a test. *ret is the plugin's answer. */
 int job_order_facts(Job *j, const char *node, json_object *view, json_object **ret, struct storaged_error *err);
-/* The hook check_lun_is_blank. */
-int job_order_check_blank(Job *j, const char *node, json_object *view, struct storaged_error *err);

@@ -96,7 +96,7 @@ class Others(ThinCase):
             return self.on(2, f"pvs --noheadings -o vg_name {san.device(2)} 2> /dev/null")[1].strip()
         self.remove_filter_of_node_2()
         self.run_on(2, "pvesm vg guard; test -e /etc/lvm/devices/system.devices")
-        self.on_lun(1, (1, 2, 3), f"pvesm vg extend {san.wwid(2)} --vgname ibm")
+        self.on_lun(1, (1, 2, 3), f"pvesm vg extend {san.wwid(2)} --vgname ibm --force --wipe-signature unknown")  # other tests write to it
         self.assertEqual(group_on_node_2(), "ibm")
         self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
         self.run_on(2, "pvesm vg guard")

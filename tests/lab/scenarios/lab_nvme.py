@@ -83,7 +83,7 @@ class Nvme(TargetStory, FcCase):
         self.sh(f"dd if=/dev/zero of=$(pvesm path {VOLUME}) bs=1M count=2 conv=fsync; pvesm deactivate {VOLUME}")
 
     def volume_group(self):
-        self.sh(f"pvesm vg add {WWID} --vgname fast --locking none")
+        self.sh(f"pvesm vg add {WWID} --vgname fast --locking none --force --wipe-signature unknown")  # it has been a raw disk
         self.sh(f"pvesm add lvm fast --vgname fast --base {VOLUME}; pvesm alloc fast 100 '' 4M; pvesm activate fast:vm-100-disk-0")
         self.refused("pvesm set san --disable 1", "storage 'fast' is on a LUN")
         self.sh("pvesm set san --disable 1 --force")

@@ -186,7 +186,7 @@ static void nodes_prepare(Core *c)
                 "\"actions\":[{\"name\":\"lock-check\"},{\"name\":\"vg-info\"},{\"name\":\"vg-create\"},"
                 "{\"name\":\"vg-extend\"},{\"name\":\"vg-reduce\"},{\"name\":\"vg-destroy\"},{\"name\":\"vg-convert\"},"
                 "{\"name\":\"lock-start\"},{\"name\":\"lock-stop\"},{\"name\":\"pv-resize\"},"
-                "{\"name\":\"lun-test-check\"}]},"
+                "{\"name\":\"check-blank\"}]},"
                 "{\"abi\":1,\"name\":\"multipath\",\"naming\":\"lun\",\"sharing\":\"always\",\"contents\":[\"images\"],"
                 "\"default-contents\":[\"images\"],\"formats\":[\"raw\"],\"default-format\":\"raw\","
                 "\"operations\":[\"act\"],\"properties\":[],\"actions\":[{\"name\":\"config-check\"},{\"name\":\"lun-"

@@ -13,7 +13,7 @@
 #include "wire/json-literal.h"
 
 static struct {
-        bool has_group, has_storage, has_data, has_tested_array;
+        bool has_group, has_storage, has_data, has_raw_data, has_tested_array;
         const char *info; /* additional JSON members for the answer to vg-info */
 } world;
 
@@ -28,6 +28,8 @@ static char *nodes_answer(unsigned node, const char *request)
                                   "{\"luns\":[{\"wwid\":\"3600\",\"size\":1024,\"n_paths\":4,\"n_active\":4,\"state\":"
                                   "\"ok\",\"device\":\"/dev/n%u\"%s}]}",
                                   node, world.has_group ? ",\"content\":\"pv\",\"vg\":\"vg2\"" : old_content);
+        else if (str_skip(request, "check-blank"))
+                (void) str_printf(&text, "{%s}", world.has_raw_data ? "\"data-offset\":0" : "");
         else if (str_skip(request, "vg-info"))
                 (void) str_printf(&text, "{\"uuid\":\"u1\",\"locking\":\"dlm\",\"pvs\":[\"a\"]%s}",
                                   world.info ? world.info : "");
@@ -180,6 +182,7 @@ static json_object *unfinished(void)
 static const char whole[] = "n2 lock-check locking=dlm vgname=vg2\n"
                             "n1 lock-check locking=dlm vgname=vg2\n"
                             "n2 luns\nn1 luns\n"
+                            "n1 check-blank device=/dev/n1\n"
                             "n1 vg-create device=/dev/n1 locking=dlm vgname=vg2 wipe-signature=ext4\n"
                             "n1 vg-info vgname=vg2\n"
                             "n2 lock-start device=/dev/n2 vgname=vg2\n"
@@ -307,18 +310,20 @@ static void resuming_erases_nothing(void **state)
 static void a_lun_that_is_not_blank_is_refused_on_any_array(void **state)
 {
         (void) state;
-        nodes_refuse = "n2 lun-test-check";
+        world.has_raw_data = true;
+        (void) nodes_run(dry_run);
+        assert_false(json_get_bool(play->result, "ok", true));
+        assert_contains(json_text(play->result), "data of an unknown type");
+        assert_contains(nodes_run(begin), "data of an unknown type");
         for (int is_tested = 0; is_tested <= 1; is_tested++) {
                 world.has_tested_array = is_tested;
-                assert_contains(nodes_run(begin_with_test), "may hold data");
-                assert_contains(play->text, "--test-array 0 overwrites it");
+                assert_contains(nodes_run(begin_with_test), "--force --wipe-signature unknown");
                 assert_false(world.has_group);
                 assert_null(unfinished());
         }
         world.has_data = true; /* the plan allows this signature to be erased */
         assert_string_equal(nodes_run(begin_with_test), "OK");
-        world.has_data = false;
-        nodes_refuse = NULL;
+        world.has_data = world.has_raw_data = false;
         assert_string_equal(nodes_run(begin_with_test), "OK");
 }
 

@@ -23,6 +23,7 @@ static unsigned n_scans_open;  /* the next n scans find the LUN open on n2 */
 static const char *info[2];    /* additional JSON members for each node's answer to vg-info */
 static const char *loses_lock; /* at this request the lock of all volume groups is lost */
 static const char *whole;      /* the requests of a run without faults */
+static const char *on_lun;     /* the answer to check-blank; NULL: nothing was found */
 static bool exists;
 static bool lacks_map;    /* n2 has no map for the LUN until it has applied multipath.cfg */
 static bool is_read_only; /* the LUN is read-only on n2, once it has its map */
@@ -63,6 +64,8 @@ static char *nodes_answer(unsigned node, const char *request)
         else if (str_skip(request, "lock-check")) /* n2 has an ID in its lvmlocal.conf */
                 (void) str_printf(&text, "{\"exists\":%s%s}", exists ? "true" : "false",
                                   node == 2 ? ",\"host_id\":7" : "");
+        else if (str_skip(request, "check-blank"))
+                (void) str_printf(&text, "%s", on_lun ?: "{}");
         else if (str_skip(request, "vg-info"))
                 (void) str_printf(&text, "{\"vg\":\"vg1\",\"locking\":\"sanlock\",\"active\":[]%s}",
                                   info[node - 1] ? info[node - 1] : "");
@@ -72,7 +75,7 @@ static char *nodes_answer(unsigned node, const char *request)
 static int setup(void **state)
 {
         n_scans_open = 0;
-        info[0] = info[1] = loses_lock = NULL;
+        info[0] = info[1] = loses_lock = on_lun = NULL;
         exists = lacks_map = is_read_only = false;
         nodes_refuse = NULL;
         return nodes_teardown(state);
@@ -105,6 +108,7 @@ static const char *run(enum vg_work work, const char *vg)
 #define N1(request) "n1 " request "\n"
 #define N2(request) "n2 " request "\n"
 #define BOTH(request) N2(request) N1(request)
+#define BLANK N1("check-blank device=/dev/n1")
 #define LOCKED " (storage-ibm)"
 #define FOLLOW N2("guard-follow storage=ibm") /* the task succeeds even if this step fails */
 #define REREAD BOTH("luns")                   /* likewise; it follows each change of a LUN's content */
@@ -115,10 +119,10 @@ static const struct {
 } works[] = {
         { VG_CREATE, "vg1",
           BOTH("lock-check locking=sanlock vgname=vg1") /* both nodes are asked in parallel */
-          BOTH("luns") N1("vg-create device=/dev/n1 host-id=1 locking=sanlock vgname=vg1")
+          BOTH("luns") BLANK N1("vg-create device=/dev/n1 host-id=1 locking=sanlock vgname=vg1")
                   N1("lock-start device=/dev/n1 host-id=1 vgname=vg1")
                           N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") REREAD },
-        { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD },
+        { VG_EXTEND, "vg1", BOTH("luns") BLANK N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD },
         { VG_REDUCE, "vg1",
           N1("luns") N2("vg-active vgname=vg1") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) REREAD },
         { VG_DESTROY, "vg2", BOTH("vg-info vgname=vg2") N2("lock-stop vgname=vg2") N1("vg-destroy vgname=vg2") REREAD },
@@ -156,7 +160,7 @@ static void a_lun_without_a_map_is_allowed(void **state)
                 lacks_map = true;
                 assert_string_equal(run(work, "vg1"), "OK");
                 assert_true(is_allowed());
-                assert_contains(play->calls.data, BOTH("multipath") BOTH("luns") BOTH("luns") "n1 vg-");
+                assert_contains(play->calls.data, BOTH("multipath") BOTH("luns") BOTH("luns") BLANK "n1 vg-");
         }
 }
 
@@ -172,6 +176,22 @@ static void a_refused_lun_is_not_left_allowed(void **state)
         assert_contains(run(VG_CREATE, "vg1"), "node n2 reports it as degraded");
         assert_contains(play->calls.data, "n2 multipath");
         assert_false(is_allowed());
+}
+
+static void data_without_a_signature_is_erased_only_on_request(void **state)
+{
+        (void) state;
+        for (enum vg_work work = VG_CREATE; work <= VG_EXTEND; work++) {
+                on_lun = "{\"key\":\"0xabc\"}";
+                assert_contains(run(work, "vg1"), "has the reservation key 0xabc");
+                on_lun = "{\"data-offset\":0}";
+                assert_contains(run(work, "vg1"), "--force --wipe-signature unknown");
+                call.wipe = "ext4";
+                assert_contains(nodes_run(begin), "data of an unknown type at 0 MiB");
+                assert_null(strstr(play->calls.data, "n1 vg-"));
+                call.wipe = "unknown";
+                assert_string_equal(nodes_run(begin), "OK");
+        }
 }
 
 static void a_writer_is_gone_only_with_proof(void **state)
@@ -301,8 +321,8 @@ static void open_lun_is_scanned_again(void **state)
         (void) state;
         n_scans_open = 1;
         assert_string_equal(run(VG_EXTEND, "vg1"), "OK");
-        assert_string_equal(play->calls.data,
-                            BOTH("luns") BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD);
+        assert_string_equal(play->calls.data, BOTH("luns") BOTH("luns") BLANK N1(
+                                                      "vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW REREAD);
         n_scans_open = 2;
         assert_contains(run(VG_EXTEND, "vg1"), "node n2 has it open");
         assert_string_equal(play->calls.data, BOTH("luns") BOTH("luns"));
@@ -414,6 +434,8 @@ int main(void)
                 cmocka_unit_test(a_writer_is_gone_only_with_proof),
                 cmocka_unit_test_setup_teardown(a_lun_without_a_map_is_allowed, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(a_refused_lun_is_not_left_allowed, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(data_without_a_signature_is_erased_only_on_request, setup,
+                                                nodes_teardown),
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(other_lock_managers, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(leaving_dlm, setup, nodes_teardown),

@@ -13,6 +13,7 @@
 #include "modules/san/lun/lun-guests.h"
 #include "modules/san/lun/lun.h"
 #include "modules/san/vg/setup.h"
+#include "modules/san/vg/vg-blank.h"
 #include "modules/san/vg/vg.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -96,6 +97,22 @@ static int check_array(Job *j, json_object *plan, json_object *lun, struct stora
         return job_vg_check_test(j, lun, err);
 }
 
+/* One node of the storage reads the LUN, unless it is refused already. */
+static int check_blank(Job *j, json_object *plan, const StrList *bystanders, json_object *lun, json_object *verdict,
+                       struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList users = STRLIST_INIT;
+
+        JSON_EACH (row, json_get(verdict, "nodes"))
+                if (json_get(row, "reason"))
+                        return 0;
+        TRY(vg_list_other_members(job_get_core(j), bystanders, &users, err));
+        if (users.n > 0 && job_vg_check_blank(j, lun, users.items[0], json_get_string(plan, "wipe"), &why) < 0)
+                dry_run_result_refuse_node(dry_run_result_get_node(verdict, users.items[0]), why.text, NULL);
+        return job_check_stop(j, err);
+}
+
 static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
                      struct storaged_error *err)
 {
@@ -122,7 +139,7 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
         for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
                 if (check_node(plan, bystanders, matrix, node, verdict) < 0)
                         return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        return 0;
+        return check_blank(j, plan, bystanders, luns_find_in(matrix, wwid), verdict, err);
 }
 
 static int check_locking(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,

@@ -7,7 +7,6 @@
 #include "base/message.h"
 #include "base/try.h"
 #include "core/module.h"
-#include "core/storage/vg-nodes.h"
 #include "modules/san/lun/lun-cluster.h"
 #include "modules/san/lun/lun-job.h"
 #include "modules/san/lun/lun.h"
@@ -75,34 +74,6 @@ static int check_plan(Job *j, json_object *plan, struct storaged_error *err)
                          json_get_string(plan, "wwid"), json_get_string(plan, "vgname"), reasons.data);
 }
 
-/*
- * Refuses a LUN with data that has no known signature, or with another machine's reservation key. One node of the
- * storage reads it. A LUN with a signature is left to the check of the LUN, which knows whether it may be erased.
- */
-static int check_blank(Job *j, json_object *plan, json_object *lun, struct storaged_error *err)
-{
-        const char *wwid = json_get_string(lun, "wwid");
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
-
-        TRY(MODULES_CHECK(check_lun_not_tested, j, wwid, err));
-        TRY(vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan), &bystanders,
-                               err));
-        json_object_object_foreach (json_get(lun, "nodes"), node, view) {
-                if (strlist_has(&bystanders, node) || json_get_uint(view, "n_active", 0) == 0)
-                        continue;
-                if (json_get(view, "signature") || MODULES_CHECK(check_lun_is_blank, j, node, view, &why) >= 0)
-                        return 0;
-                TRY(job_check_stop(j, err));
-                return error_set(err, why.code,
-                                 MSG(SETUP_LUN_MAY_BE_USED,
-                                     "LUN %s may hold data, or be in use outside the cluster: %.700s. Only if nobody "
-                                     "needs what is on it, --test-array 0 overwrites it"),
-                                 wwid, why.text);
-        }
-        return 0;
-}
-
 int job_setup_test_array(Job *j, json_object *plan, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -118,10 +89,9 @@ int job_setup_test_array(Job *j, json_object *plan, struct storaged_error *err)
                 return 0;
         if (TRY(MODULE_CALL(needs_array_test, 1, j, lun, err)) == 0) {
                 job_log(j, "the array has passed a test already");
-                return check_blank(j, plan, lun, err);
+                return 0;
         }
         TRY(check_plan(j, plan, err));
-        TRY(check_blank(j, plan, lun, err));
         job_reach(j, "test");
         job_log(j, "testing the array");
         r = MODULE_CALL(test_array, 0, j, json_get_string(lun, "wwid"), setup_get_nodes(plan), &why);

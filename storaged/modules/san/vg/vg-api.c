@@ -136,8 +136,8 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
                .values = lockings)
 #define P_WIPE                                                                                                        \
         { .name = "force", .type = PARAM_BOOLEAN, .description = "With wipe-signature: erase the data on the LUN." }, \
-                OPTION(VgCall, wipe, "wipe-signature", PARAM_STRING, "Type of the signature that may be wiped.",      \
-                       .max_length = 64)
+                OPTION(VgCall, wipe, "wipe-signature", PARAM_STRING,                                                  \
+                       "Type of the signature that may be wiped; 'unknown' for data without one.", .max_length = 64)
 #define P_PATHS                                           \
         OPTION_INTEGER(VgCall, n_paths, "paths", 1, 1024, \
                        "Paths that each node must have; default: 1 to extend a group, else the most on any node.")

@@ -32,6 +32,7 @@
 #include "modules/san/lun/lun.h"
 #include "modules/san/multipath/multipath-pve.h"
 #include "modules/san/vg/host-id.h"
+#include "modules/san/vg/vg-blank.h"
 #include "modules/san/vg/vg-map.h"
 #include "modules/san/vg/vg-protect.h"
 #include "wire/error-objects.h"
@@ -152,6 +153,7 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
         if (!v->devices[0])
                 return error_set(err, -ENODEV, MSG(NODE_NO_DEVICE_LUN, "node %s has no device for LUN %s"),
                                  v->nodes.items[0], v->wwid);
+        TRY(job_vg_check_blank(j, luns_find_in(matrix, v->wwid), v->nodes.items[0], v->wipe, err));
         if (v->n_paths == 0)
                 job_log(j, "LUN %s: all %zu nodes see the same unused LUN over all paths", v->wwid, v->nodes.n);
         else
