@@ -32,6 +32,8 @@ const struct storaged_action nfs_fencing_actions[] = {
         FENCING_ACTIONS,
         { "fence-installer", "Return the program that sets up fencing on the server.", STORAGED_ACTION_STORAGE,
           nfs_installer_params },
+        FENCING_ACTION("fence-renew-key", "Have the server add a new key to the login for fencing."),
+        FENCING_ACTION("fence-revoke-keys", "Have the server remove the older keys of that login."),
         FENCING_ACTION("fence-probe", "Check that the export hook could fence a node."),
         FENCING_ACTION("fence-unlock", "Release the file locks of a fenced node."),
         { 0 },
@@ -356,6 +358,10 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
 
         if (str_eq(f->action, "fence-installer"))
                 return nfs_login_answer_installer(l, fs->storage, f);
+        if (str_eq(f->action, "fence-renew-key"))
+                return nfs_login_change_keys(fs->storage, "renew-key", f, err);
+        if (str_eq(f->action, "fence-revoke-keys"))
+                return nfs_login_change_keys(fs->storage, "revoke-older-keys", f, err);
         TRY(find_hook(f, fs->storage, &program, err));
         TRY(fencing_get_addresses(f, "addresses", &addresses, err));
         /*

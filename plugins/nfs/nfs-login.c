@@ -14,6 +14,7 @@
 
 #define LOGINS "/etc/pve/priv/storaged/fence-logins"
 #define LOGIN_MAX (1u << 20)
+#define CHANGE_KEYS_MS 60000
 #define HOST_ALIAS "nfs-server"
 /* Reads the order from standard input, and calls install() of the script that it contains. */
 #define INSTALL_COMMAND                                                                                        \
@@ -143,4 +144,29 @@ int nfs_login_open(const struct storaged_host *host, const char *storage, NfsLog
         TRY(write_files(host->root, record, ret, err));
         build_ssh_command(record, ret);
         return 1;
+}
+
+int nfs_login_change_keys(const char *storage, const char *verb, const FencingCall *f, STORAGED_ERR)
+{
+        struct storaged_proc proc = { sizeof(proc), .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = CHANGE_KEYS_MS };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        AUTO(nfs_login_deinit) NfsLogin login = { 0 };
+        AUTO(freep) char *out = NULL;
+        AUTO_JSON *answer = NULL;
+
+        if (TRY(nfs_login_open(f->host, storage, &login, err)) == 0)
+                return error_set(err, -ENOENT, MSG(STORAGE_HAS_NO_FENCE_LOGIN, "storage '%s' has no login for fencing"),
+                                 storage);
+        strlist_append(&login.argv, verb);
+        proc.argv = (const char *const *) login.argv.items;
+        TRY(f->host->proc_run(f->host->handle, &proc, &result, err));
+        out = result.out;
+        if (result.timed_out)
+                return error_set(err, -EIO, MSG(NOT_FINISH, "%s %s did not finish within %d s"), login.name, verb,
+                                 CHANGE_KEYS_MS / 1000);
+        if (result.status != 0 || !out || json_parse(out, strlen(out), &answer) < 0)
+                return error_set(err, -EIO, "%s %s failed with status %d: %s", login.name, verb, result.status,
+                                 result.last_error);
+        out[strcspn(out, "\n")] = '\0';
+        return f->fn(f->userdata, out, strlen(out));
 }

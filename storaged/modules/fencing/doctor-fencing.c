@@ -130,6 +130,7 @@ void check_fencing(Doctor *d)
         AUTO(examination_deinit) Examination e = { d };
         Core *c = d->core;
 
+        fence_login_report_old_keys(&d->problems);
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 

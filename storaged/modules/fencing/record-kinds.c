@@ -114,9 +114,10 @@ const RecordKind fence_login_record_kind = {
         .path = OURS "fence-logins/*.json",
         ABOUT("0.7.0",
               "The SSH login with which the nodes run the fence script on the storage's NFS server. Written by "
-              "`pvesm fencing prepare`, and read by the plugin."),
+              "`pvesm fencing prepare` and after a node's removal, under the lock `storaged-fence-login`. The plugin "
+              "reads it."),
         .decision = "0260",
-        .writer = WRITER_ANY_NODE,
+        .writer = WRITER_LOCK_HOLDER,
         /* A separated node must not keep the key with which it could lift its own fence. */
         FATE(DROPPED, REPLACED),
         .restore = RESTORE_WITH_STORAGE,

@@ -81,6 +81,43 @@ class Setup(FenceCase):
         self.assertEqual(own + "\n", (self.filer / "administrator.pub").read_text())
         self.assertTrue(ours.startswith("restrict,command="))
 
+    def stored_key(self) -> str:
+        return json.loads(self.login.read_text())["key"]
+
+    def works(self, key: str) -> bool:
+        return self.ssh_with(key, f"list-verbs none 192.0.2.1 /x {ADDRESS}").rc == 0
+
+    def test_the_stored_key_works_until_the_next_one_is_stored(self) -> None:
+        self.assertEqual(self.set_up().rc, 0)
+        first = self.stored_key()
+        # The command ends after its part on the server, as if its connection had broken.
+        ssh = self.filer / "bin/ssh"
+        script = ssh.read_text()
+        ssh.write_text(script.replace("exec ", "").rstrip() + " > /dev/null; exit 255\n")
+        self.assertNotEqual(self.set_up().rc, 0)
+        self.assertEqual((self.stored_key(), self.authorized.read_text().count("restrict,command=")), (first, 2))
+        self.assertTrue(self.works(first))
+        ssh.write_text(script)
+        self.assertEqual(self.set_up().rc, 0)
+        self.assertEqual((self.works(first), self.works(self.stored_key())), (False, True))
+        self.assertEqual(self.authorized.read_text().count("restrict,command="), 1)
+
+    def test_the_removal_of_a_node_replaces_the_key(self) -> None:
+        self.assertEqual(self.set_up().rc, 0)
+        first, authorized = self.stored_key(), self.authorized.read_text()
+        self.authorized.write_text("")  # the server refuses logins for a while
+        # These nodes can't run `pvecm delnode`. test_members.py shows that it adds such a line.
+        Path(self.n1.pve, "priv/storaged/removed-nodes").write_text("4 1234 n4\n")
+        wait_until(lambda: any("can't replace the key for fencing yet" in n.d.log for n in self.nodes), "an attempt has failed", 60)
+        self.assertIn("FENCE_KEY_OUTDATED", self.problems(self.n1))
+        self.assertEqual(self.stored_key(), first)
+        self.authorized.write_text(authorized)
+        wait_until(lambda: any("replaced the key for fencing" in n.d.log for n in self.nodes), "the key is replaced", 120)
+        self.assertEqual((self.works(first), self.authorized.read_text().count("restrict,command=")), (False, 1))
+        self.assertNotIn("FENCE_KEY_OUTDATED", self.problems(self.n1))
+        self.assertIn("sx: fenced by export hook", self.n2.d.pvesm("fence", "n3", timeout=180).out)
+        self.assertNotIn("PRIVATE KEY", "".join(n.d.log for n in self.nodes))
+
     def test_the_key_of_a_former_export_proves_no_fence(self) -> None:
         self.assertEqual(self.set_up().rc, 0)
         # Proxmox VE's own pvesm, or an editor, replaces a storage without asking storaged.
