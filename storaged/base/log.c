@@ -18,6 +18,7 @@
 static const char *log_identifier = "storaged";
 static int log_max_level = LOG_INFO;
 static bool log_to_journal;
+static void (*_Atomic log_filter)(char *text, size_t size);
 
 static bool stderr_is_journal(void)
 {
@@ -34,6 +35,11 @@ void log_open(const char *identifier, int max_level)
         log_identifier = identifier;
         log_max_level = max_level;
         log_to_journal = stderr_is_journal();
+}
+
+void log_set_filter(void (*filter)(char *text, size_t size))
+{
+        log_filter = filter;
 }
 
 void log_set_max_level(int level)
@@ -102,6 +108,7 @@ static void write_stderr(int level, const LogContext *c, const char *text)
 
 void log_write(int level, int error, const LogContext *context, const char *file, int line, const char *fmt, ...)
 {
+        void (*filter)(char *, size_t) = log_filter;
         char text[1280];
         va_list ap;
         int n;
@@ -111,6 +118,8 @@ void log_write(int level, int error, const LogContext *context, const char *file
         va_end(ap);
         if (error && n >= 0 && (size_t) n < sizeof(text))
                 (void) snprintf(text + n, sizeof(text) - (size_t) n, ": %s", strerror(error < 0 ? -error : error));
+        if (filter)
+                filter(text, sizeof(text));
         if (log_to_journal)
                 write_journal(level, context, file, line, text);
         else

@@ -5,6 +5,7 @@
  * Secrets are never logged: print the key's name.
  */
 #include <stdbool.h>
+#include <stddef.h>
 #include <syslog.h>
 
 /* The subject of the current request. Set once, it is shown with every line until cleared. NULL leaves a field out. */
@@ -14,6 +15,8 @@ typedef struct LogContext {
 
 /* journal: use it if stderr is connected to it (JOURNAL_STREAM). max_level: LOG_DEBUG … LOG_ERR. */
 void log_open(const char *identifier, int max_level);
+/* Sets a function that may change each message in its buffer of `size` bytes. It is called from any thread. */
+void log_set_filter(void (*filter)(char *text, size_t size));
 void log_set_max_level(int level);
 int log_get_max_level(void);
 void log_write(int level, int error, const LogContext *context, const char *file, int line, const char *fmt, ...)

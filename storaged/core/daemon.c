@@ -52,6 +52,7 @@
 #include "core/volume/renamed-node.h"
 #include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
+#include "wire/command-name.h"
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
@@ -468,6 +469,7 @@ static int init_site(Core *c, const DaemonOptions *o)
         TRY(init_node(c, o->node));
         TRY(schema_new(&c->schema));
         schema_set_beside_pve(c->schema, pve_is_host(c));
+        log_set_filter(schema_is_beside_pve(c->schema) ? command_name_replace_in_place : NULL);
         return init_members(c);
 }
 

@@ -9,6 +9,7 @@
 #include "wire/command-name.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/shell.h"
@@ -106,6 +107,19 @@ static void replace_in_sentence(StrBuf *b, Span s)
                 p += n;
                 before = c;
         }
+}
+
+void command_name_replace_in_place(char *text, size_t size)
+{
+        StrBuf b = STRBUF_INIT;
+        const size_t len = strlen(text);
+
+        if (!command_name_occurs(text, len))
+                return;
+        replace_in_sentence(&b, (Span) { text, text + len });
+        if (strbuf_error(&b) == 0)
+                (void) snprintf(text, size, "%s", b.data);
+        strbuf_deinit(&b);
 }
 
 /* --- finding the JSON members that hold storaged's sentences */

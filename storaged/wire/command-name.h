@@ -21,5 +21,7 @@ bool command_name_occurs(const char *text, size_t len);
  * `has_help`, that includes the members called "description".
  */
 void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help);
+/* Replaces the command's name in one of storaged's sentences, which is cut off if it outgrows its `size` bytes. */
+void command_name_replace_in_place(char *text, size_t size);
 /* Returns `word` for use in a suggested command, or `placeholder` if a shell or pvesm would not take it as a name. */
 const char *command_name_argument(const char *word, const char *placeholder);
