@@ -4,7 +4,7 @@ import { withEnds } from '../san/model';
 import {
   candidates,
   canDiscard,
-  commandsOf,
+  commandOf,
   confirmation,
   missingIn,
   paramsOf,
@@ -77,7 +77,16 @@ test('discard is offered only if the LUN supports it on all nodes', () => {
 test('the group and its storage get the same nodes', () => {
   const limited = { ...draft, nodes: ['n1', 'n2'] };
   expect(paramsOf(limited)).toHaveProperty('nodes', 'n1,n2');
-  for (const command of commandsOf(limited)) expect(command.join(' ')).toContain('--nodes n1,n2');
+  expect(commandOf(limited).join(' ')).toContain('--nodes n1,n2');
+});
+
+test('the wizard scans and tests as the command does, unless the LUN has data or the user declines', () => {
+  expect(paramsOf(draft)).toMatchObject({ scan: '1', 'test-array': '1' });
+  expect(commandOf(draft).join(' ')).toBe(`pvesm add lvm ibm --lun ${ext4.wwid} --content images`);
+  for (const untested of [confirmed, { ...draft, skipsTest: true }]) {
+    expect(paramsOf(untested)).toHaveProperty('test-array', '0');
+    expect(commandOf(untested).join(' ')).toContain('--test-array 0');
+  }
 });
 
 test('an offline node is not said to lack the LUN', () => {

@@ -19,6 +19,8 @@ export interface Draft {
   snapshots?: boolean;
   thin?: boolean;
   discard?: boolean;
+  /** The array is tested unless the user declines, as for one that is in production. */
+  skipsTest?: boolean;
   /** The nodes that use the storage. None: all. */
   nodes?: string[];
   /** The storage of the target that the nodes have just logged in to. */
@@ -139,6 +141,9 @@ const diskOptions = ({ snapshots, thin, discard, base = '' }: Draft) =>
     'on-volume-remove': discard ? 'discard=1' : '',
   });
 
+/** The test needs a LUN that has never been written to. */
+export const testsArray = (draft: Draft) => !draft.skipsTest && !signatureToErase(draft);
+
 export function paramsOf(draft: Draft) {
   const signature = signatureToErase(draft);
   return {
@@ -146,31 +151,21 @@ export function paramsOf(draft: Draft) {
     vgname: draft.vgname,
     storage: storageId(draft),
     content: draft.content.join(),
+    scan: '1',
+    'test-array': testsArray(draft) ? '1' : '0',
     ...nodeOption(draft),
     ...diskOptions(draft),
     ...(signature && { force: '1', 'wipe-signature': signature }),
   };
 }
 
-export function commandsOf(draft: Draft): string[][] {
+export function commandOf(draft: Draft): string[] {
   const { wwid, vgname, storage, content, 'wipe-signature': signature } = paramsOf(draft);
-  const erase = signature ? ['--force', '1', '--wipe-signature', signature] : [];
-  const nodes = commandOptions(undefined, nodeOption(draft));
   return [
-    ['pvesm', 'vg', 'add', wwid, '--vgname', vgname, ...nodes, ...erase],
-    [
-      'pvesm',
-      'add',
-      'lvm',
-      storage,
-      '--vgname',
-      vgname,
-      '--shared',
-      '1',
-      '--content',
-      content,
-      ...nodes,
-      ...commandOptions(undefined, diskOptions(draft)),
-    ],
+    ...['pvesm', 'add', 'lvm', storage, '--lun', wwid],
+    ...(vgname === storage ? [] : ['--vgname', vgname]),
+    ...commandOptions(undefined, { content, ...nodeOption(draft), ...diskOptions(draft) }),
+    ...(testsArray(draft) ? [] : ['--test-array', '0']),
+    ...(signature ? ['--force', '1', '--wipe-signature', signature] : []),
   ];
 }

@@ -12,7 +12,7 @@ import { MODIFY } from '../san/queries';
 import type { San } from '../san/types';
 import { LunStep } from './lun-step';
 import {
-  commandsOf,
+  commandOf,
   missingIn,
   paramsOf,
   signatureToErase,
@@ -122,7 +122,7 @@ export function Questions({ san, draft, index, go, change, onStart }: Props) {
           </ActionButton>
           <Link href="/storage">{word('cancel')}</Link>
         </div>
-        {lun && draft.vgname && commandsOf(draft).map((words) => <SameAs key={words[1]} words={words} />)}
+        {lun && draft.vgname && <SameAs words={commandOf(draft)} />}
       </div>
     </div>
   );

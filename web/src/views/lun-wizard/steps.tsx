@@ -9,7 +9,7 @@ import { hints, labels } from '../add/texts';
 import { useLun, useSan } from '../san/queries';
 import { t as sanText } from '../san/texts';
 import { contentLabel } from '../storages/model';
-import { canDiscard, storageId, whyLeftOut, type Draft } from './model';
+import { canDiscard, signatureToErase, storageId, whyLeftOut, type Draft } from './model';
 import { t } from './texts';
 import type { Check } from './use-check';
 
@@ -95,6 +95,15 @@ export const StorageStep = ({ draft, change }: Props) => (
     />
     <DiscardOption draft={draft} change={change} />
     <NodesOption draft={draft} change={change} />
+    {!signatureToErase(draft) && (
+      <Checkbox
+        id="wizard-test"
+        label={t('testFirst')}
+        description={t('testFirstHelp')}
+        isChecked={!draft.skipsTest}
+        onChange={(_, isWanted) => change({ skipsTest: !isWanted })}
+      />
+    )}
   </>
 );
 

@@ -175,6 +175,13 @@ export const t = catalogue({
     '已移除的磁盘和快照将被丢弃，且无法恢复。',
     'Вилучені диски та знімки відкидаються, і їх неможливо відновити.',
   ],
+  testFirst: ['Test the array first', 'Zuerst das Array testen', '先测试阵列', 'Спочатку протестувати масив'],
+  testFirstHelp: [
+    'Shows on the empty LUN whether the array can fence a node. An array that has passed is not tested again.',
+    'Zeigt auf der leeren LUN, ob das Array einen Knoten aussperren kann. Ein Array, das bestanden hat, wird nicht erneut getestet.',
+    '在空 LUN 上检验阵列能否屏蔽节点。已通过测试的阵列不会再次测试。',
+    'Показує на порожньому LUN, чи може масив заблокувати вузол. Масив, що пройшов тест, не тестується повторно.',
+  ],
   onlySome: ['Use it only on {nodes}', 'Nur auf {nodes} verwenden', '仅在 {nodes} 上使用', 'Лише на {nodes}'],
   notVisible: [
     'The LUN is not visible on {nodes}.',
