@@ -53,7 +53,9 @@ static void show_fencing(Cli *c, json_object *data)
         size_t n = 0;
 
         (void) c;
-        (void) printf("Fencing: %s\n", str_eq(json_get_string(data, "mode"), "auto") ? "auto" : "manual");
+        (void) fputs("Fencing: ", stdout);
+        output_text(stdout, json_get_string(data, "mode") ?: "manual");
+        (void) putchar('\n');
         if (output_is_for_people())
                 (void) output_object(stdout, json_get(data, "options"));
         if (error) {

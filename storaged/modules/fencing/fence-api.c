@@ -62,15 +62,13 @@ static int run_step(Job *j, Request *r, json_object **ret, struct storaged_error
         return job_fencing_step(j, &step, ret, err);
 }
 
-static const char *const modes[] = { "manual", "auto", NULL };
-
 /* `arg` is the key in cluster.cfg. */
 static const ParamSpec option_params[] = {
         { .name = "mode",
           .arg = "fencing",
           .type = PARAM_ENUM,
-          .values = modes,
-          .description = "manual, or auto: fence lost nodes, and arm the watchdogs." },
+          .values = fencing_mode_names,
+          .description = "manual; auto: fence lost nodes, and arm the watchdogs; ha: do that only for HA." },
         { .name = "fence-delay",
           .arg = "fence-delay",
           .description = "The seconds for which a node must be lost before it is fenced." },

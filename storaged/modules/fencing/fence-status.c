@@ -73,7 +73,7 @@ int job_fence_status(Job *j, json_object **ret, struct storaged_error *err)
         json_object_object_foreach (fencing_state.fenced, node, entry)
                 if (entry && !strlist_has(&fencing_state.nodes, node))
                         add_node(&fencing_state, node, nodes);
-        *ret = JSON_OBJECT(J_STRING("mode", fencing_state.options.is_automatic ? "auto" : "manual"),
+        *ret = JSON_OBJECT(J_STRING("mode", fencing_mode_names[fencing_state.options.mode]),
                            J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)),
                            J_VALUE("options", describe_options(&fencing_state.options)));
         return 0;

@@ -37,6 +37,18 @@
 
 /* --- parsing the fencing options in cluster.cfg */
 
+const char *const fencing_mode_names[] = { "manual", "auto", "ha", NULL };
+
+static bool take_mode(const char *text, enum fencing_mode *ret)
+{
+        for (enum fencing_mode mode = FENCING_MODE_MANUAL; mode <= FENCING_MODE_HA; mode++)
+                if (str_eq(text, fencing_mode_names[mode])) {
+                        *ret = mode;
+                        return true;
+                }
+        return false;
+}
+
 static bool take_seconds(const char *text, int64_t min, unsigned *ret)
 {
         int64_t n = 0;
@@ -52,10 +64,8 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
 {
         const char *number = str_skip(value, "/dev/watchdog");
 
-        if (str_eq(key, "fencing")) {
-                o->is_automatic = str_eq(value, "auto");
-                return o->is_automatic || str_eq(value, "manual") ? NULL : MSG(MANUAL_AUTO, "manual or auto");
-        }
+        if (str_eq(key, "fencing"))
+                return take_mode(value, &o->mode) ? NULL : MSG(MANUAL_AUTO_HA, "manual, auto or ha");
         if (str_eq(key, "fence-with-pve-ha")) {
                 o->follows_pve_ha = str_eq(value, "1");
                 o->ignores_pve_ha = str_eq(value, "0");
@@ -108,7 +118,6 @@ static int parse_options(const char *text, size_t len, FencingOptions *o, Ignore
                                         MSG(CLUSTER_CFG_INVALID, "cluster.cfg: invalid %.32s '%s': use %s"), key,
                                         str_show(value, strlen(value), shown, sizeof(shown)), remedy);
         }
-        o->is_automatic &= !o->error[0];
         return 0;
 }
 
@@ -132,11 +141,24 @@ static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
         AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
                                  .stall_usec = membership_get_stall_usec(c->members),
                                  .split_option = membership_get_split_option(c->members),
-                                 .has_ha = has_ha };
+                                 .has_ha = has_ha || o->mode == FENCING_MODE_HA };
 
         fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
         facts.watchdog_s = o->watchdog_s;
-        o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
+        if (o->mode == FENCING_MODE_MANUAL)
+                return;
+        if (o->error[0] || !fencing_may_be_automatic(&facts, o->error, sizeof(o->error)))
+                o->mode = FENCING_MODE_MANUAL;
+        o->is_automatic = o->mode == FENCING_MODE_AUTO || (o->mode == FENCING_MODE_HA && has_ha);
+}
+
+int fencing_check_options_for_ha(const Core *c, const FencingOptions *o, struct storaged_error *err)
+{
+        FencingOptions next = *o;
+
+        next.mode = FENCING_MODE_HA;
+        complete_options(c, true, &next);
+        return next.error[0] ? error_set(err, -EINVAL, "%s", next.error) : 0;
 }
 
 static void check_options(Aside *work)
@@ -170,12 +192,25 @@ static int edit_options(Job *j, const char *text, size_t len, void *data, StrBuf
         if (datacenter_edit(text, len, change->pairs, change->n_pairs, to) < 0 ||
             parse_options(to->data, to->len, &next, NULL) < 0)
                 return error_oom(err);
-        complete_options(c, change->is_for_ha || ha_is_used(c), &next);
+        complete_options(c, ha_is_used(c), &next);
         /* The mode alone can always be set, so that no other line of the file keeps fencing from being turned off. */
         const bool sets_only_mode = change->n_pairs == 1 && str_eq(change->pairs[0].key, "fencing");
-        if (next.error[0] && (change->is_for_ha || !sets_only_mode))
+        if (next.error[0] && !sets_only_mode)
                 return error_set(err, -EINVAL, "%s", next.error);
         return 0;
+}
+
+/* 0.6.0 would take the mode ha for a mistake, and turn automatic fencing off. */
+static int check_mode_is_known(const Core *c, const struct storaged_pair *option, struct storaged_error *err)
+{
+        const char *older = releases_find_before(c, "0.7.0");
+
+        if (!older || !str_eq(option->key, "fencing") || !str_eq(option->value, fencing_mode_names[FENCING_MODE_HA]))
+                return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         MSG(NODE_LACKS_MODE_HA, "node '%s' runs a release without the fencing mode ha: upgrade it, or "
+                                                 "run `pvesm fencing set --mode auto`"),
+                         older);
 }
 
 int job_fencing_change_options(Job *j, const FencingChange *change, struct storaged_error *err)
@@ -190,6 +225,7 @@ int job_fencing_change_options(Job *j, const FencingChange *change, struct stora
                         return error_set_param(err, -EINVAL, p->key,
                                                MSG(INVALID_FENCING_OPTION, "invalid %s '%.64s': use %s"), p->key,
                                                p->value, remedy);
+                TRY(check_mode_is_known(job_get_core(j), p, err));
         }
         return job_edit_file(j, &file, edit_options, &copy, err);
 }

@@ -10,8 +10,18 @@
 
 #define FENCING_STATE_KEY_SIZE 24
 
+enum fencing_mode {
+        FENCING_MODE_MANUAL,
+        FENCING_MODE_AUTO,
+        FENCING_MODE_HA, /* automatic while HA has resources, and otherwise manual */
+};
+
+/* The modes' names in cluster.cfg, followed by NULL. */
+extern const char *const fencing_mode_names[];
+
 typedef struct FencingOptions {
-        bool is_automatic;
+        enum fencing_mode mode; /* manual if there is an `error` */
+        bool is_automatic;      /* follows from the mode, and from whether HA has resources */
         /* Whether a node that Proxmox VE's HA declares dead is fenced on all storages, or on none. The default is
          * between. */
         bool follows_pve_ha, ignores_pve_ha;
@@ -44,10 +54,11 @@ extern const BackgroundTask fencing_options_background_task;
 typedef struct FencingChange {
         const struct storaged_pair *pairs; /* keys of cluster.cfg; a value of NULL restores the default */
         size_t n_pairs;
-        bool is_for_ha; /* the options must suit HA, even if it has no resource yet */
 } FencingChange;
 
-/* Writes options into cluster.cfg. Refuses values with which `fencing: auto` would not be in force. */
+/* Refuses options with which fencing could not be automatic under HA, whatever their mode is. */
+int fencing_check_options_for_ha(const Core *c, const FencingOptions *o, struct storaged_error *err);
+/* Writes options into cluster.cfg. Refuses values with which automatic fencing would not be in force. */
 int job_fencing_change_options(Job *j, const FencingChange *change, struct storaged_error *err);
 
 void fencing_state_deinit(FencingState *r);

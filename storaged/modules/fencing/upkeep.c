@@ -712,6 +712,24 @@ bool fencing_has_fences(const Core *c)
         return fencing_module_state(c)->upkeep && has_fences(fencing_module_state(c)->upkeep);
 }
 
+int fencing_try_watchdog(Core *c, const FencingOptions *o, struct storaged_error *err)
+{
+        Fencing *f = fencing_module_state(c)->upkeep;
+        Watchdog *w = NULL;
+        int r;
+
+        if (!f || ha_is_used(c))
+                return 0;
+        if (f->watchdog || f->is_guarded || f->idle.device) /* it is open already */
+                return 0;
+        r = watchdog_new(&w, c, o->watchdog, o->watchdog_s, err);
+        (void) watchdog_free(w);
+        idle_watchdog_adopt(&f->idle, c);
+        if (r >= 0)
+                log_info("the watchdog %s was armed only as a test", o->watchdog);
+        return r;
+}
+
 bool fencing_is_watchdog_busy(Core *c)
 {
         if (!fencing_module_state(c)->upkeep || !fencing_module_state(c)->upkeep->is_watchdog_busy)

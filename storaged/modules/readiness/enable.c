@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- *   check the cluster → give each node a watchdog → turn fencing on → wait until the watchdogs are armed → report
+ *   check the cluster → give each node a watchdog, and test it → turn fencing on → report
  *
  * Proxmox VE's HA has its own watchdog, so there only the option fence-with-pve-ha is set.
  */
 #include "modules/readiness/enable.h"
 
-#include "base/clock.h"
 #include "base/message.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -16,13 +15,12 @@
 #include "modules/ha-state/store.h"
 #include "modules/ha/failure-plan.h"
 #include "modules/ha/setup.h"
+#include "modules/proxmox/pve-ha-plan.h"
 #include "modules/readiness/report.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define WHAT ACTION_MSG(TO_ENABLE_HA, "enable HA")
-#define ARM_WAIT_USEC (30 * USEC_PER_SEC)
-#define ARM_POLL_USEC (500 * USEC_PER_MSEC)
 
 static int refuse(const char *reason, const char *remedy, struct storaged_error *err)
 {
@@ -90,89 +88,47 @@ static int provide_watchdogs(Job *j, const char *driver, struct storaged_error *
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
-static int set_option(Job *j, const char *key, const char *value, bool is_for_ha, struct storaged_error *err)
+static int set_option(Job *j, const char *key, const char *value, struct storaged_error *err)
 {
-        return job_fencing_change_options(j, &(FencingChange) { &(struct storaged_pair) { key, value }, 1, is_for_ha },
-                                          err);
+        return job_fencing_change_options(j, &(FencingChange) { &(struct storaged_pair) { key, value }, 1 }, err);
 }
 
-/* A node arms its watchdog only if it has something to protect. With HA, that is a running guest. */
-static bool arms_at_once(const Core *c)
-{
-        for (size_t i = 0; i < c->config->n_storages; i++)
-                if (c->config->storages[i]->is_shared)
-                        return !ha_is_used(c);
-        return false;
-}
-
-static int check_armed(Job *j, struct storaged_error *err)
-{
-        AUTO(fencing_state_deinit) FencingState fencing = { 0 };
-
-        TRY(job_ha_check_setup(j, WHAT, err));
-        TRY(job_fencing_state_load(j, &fencing, err));
-        VEC_EACH (node, &fencing.nodes)
-                if (arms_at_once(job_get_core(j)) && !fencing_state_has_watchdog(&fencing, *node))
-                        return error_set(
-                                err, -EAGAIN,
-                                MSG(WATCHDOG_NOT_ARMED,
-                                    "node '%s' has not armed its watchdog %s: storaged's log there has the reason"),
-                                *node, fencing.options.watchdog);
-        return 0;
-}
-
-static int wait_until_armed(Job *j, struct storaged_error *err)
-{
-        for (const uint64_t end = now_usec() + ARM_WAIT_USEC;;) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                const int r = check_armed(j, &why);
-
-                if (r >= 0)
-                        return 0;
-                if (r != -EAGAIN || now_usec() >= end)
-                        return error_set(err, r, "%s", why.text);
-                TRY(job_sleep(j, ARM_POLL_USEC, err));
-        }
-}
-
-/* Leaves fencing as it was if a watchdog does not work, because the other nodes would rely on that watchdog. */
+/* Leaves fencing manual if HA would refuse its first guest all the same. */
 static int turn_fencing_on(Job *j, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(fencing_state_deinit) FencingState before = { 0 };
         int r;
 
-        TRY(job_fencing_state_load(j, &before, err));
-        TRY(set_option(j, "fencing", "auto", true, err));
-        r = wait_until_armed(j, err);
-        if (r >= 0 || before.options.is_automatic || ha_is_used(job_get_core(j)))
+        TRY(set_option(j, "fencing", fencing_mode_names[FENCING_MODE_HA], err));
+        r = job_ha_check_setup(j, WHAT, err);
+        if (r >= 0 || ha_is_used(job_get_core(j)))
                 return r;
         job_undo(j);
-        if (set_option(j, "fencing", "manual", false, &why) < 0)
-                job_log(j, "warning: fencing stays automatic: %s", why.text);
+        if (set_option(j, "fencing", fencing_mode_names[FENCING_MODE_MANUAL], &why) < 0)
+                job_log(j, "warning: fencing keeps the mode ha: %s", why.text);
         return r;
 }
 
 static int enable_own_ha(Job *j, const char *driver, json_object **ret_plan, struct storaged_error *err)
 {
+        AUTO(fencing_state_deinit) FencingState fencing = { 0 };
+
         TRY(check_hazards(j, err));
+        TRY(job_fencing_state_load_as(j, true, &fencing, err));
+        TRY(fencing_check_options_for_ha(job_get_core(j), &fencing.options, err));
         TRY(provide_watchdogs(j, driver, err));
-        TRY(turn_fencing_on(j, err));
-        job_log(j, "fencing is automatic");
-        if (!ha_is_used(job_get_core(j)))
-                job_log(j,
-                        "until a guest is under HA, the watchdogs reset all nodes if the whole cluster loses quorum");
+        /* The mode auto stays, because the administrator has chosen it for the time without HA guests. */
+        TRY(fencing.options.mode == FENCING_MODE_MANUAL ? turn_fencing_on(j, err) : job_ha_check_setup(j, WHAT, err));
+        job_log(j, "fencing is automatic%s",
+                fencing.options.mode == FENCING_MODE_AUTO ? "" : " while any guest is under HA");
         return job_ha_failure_plan(j, NULL, ret_plan, err);
 }
 
 static int follow_pve_ha(Job *j, json_object **ret_plan, struct storaged_error *err)
 {
-        TRY(set_option(j, "fence-with-pve-ha", "1", false, err));
+        TRY(set_option(j, "fence-with-pve-ha", "1", err));
         job_log(j, "storaged now fences each node that Proxmox VE's HA declares dead");
-        *ret_plan = JSON_OBJECT(J_STRING(
-                "summary",
-                MSG(PVE_HA_PLAN, "If a node fails, Proxmox VE's HA restarts its HA guests in about two minutes.")));
-        return 0;
+        return job_pve_ha_plan(j, ret_plan, err);
 }
 
 int job_ha_enable(Job *j, const char *driver, const char *user, json_object **ret, struct storaged_error *err)

@@ -7,6 +7,6 @@ extern const Route readiness_routes[]; /* readiness-api.c */
 
 const Module readiness_module = {
         .name = "readiness",
-        .needs = MODULE_NEEDS("fencing", "ha", "ha-state", "health"),
+        .needs = MODULE_NEEDS("fencing", "ha", "ha-state", "health", "proxmox"),
         .routes = MODULE_ROUTES(readiness_routes),
 };

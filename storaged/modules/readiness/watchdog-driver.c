@@ -13,6 +13,8 @@
 
 #define BOOT_DIRECTORY "/etc/modules-load.d"
 #define BOOT_FILE BOOT_DIRECTORY "/storaged-watchdog.conf"
+#define CLASS_DIRECTORY "/sys/class/watchdog"
+#define DEFAULT_DEVICE "/dev/watchdog"
 #define SOFTDOG_IDENTITY "Software Watchdog"
 #define MODPROBE_TIMEOUT_S 30
 #define DEVICE_WAIT_USEC (5 * USEC_PER_SEC) /* ipmi_watchdog registers its device when the BMC has answered */
@@ -28,17 +30,65 @@ static bool exists(const Core *c, const char *file)
         return fs_exists(path) > 0;
 }
 
-/* Returns the name that the driver gives the device, or NULL. The caller frees it. */
-static char *read_identity(const Core *c, const char *device)
+/* Returns the device's name in /sys/class/watchdog. Borrowed. */
+static const char *get_class_name(const char *device)
 {
-        const char *number = str_skip(device, "/dev/watchdog");
-        AUTO(freep)
-        char *path = xasprintf("%s/sys/class/watchdog/watchdog%s/identity", c->paths.root, *number ? number : "0");
+        return str_eq(device, DEFAULT_DEVICE) ? "watchdog0" : str_skip(device, "/dev/");
+}
+
+/* Returns the first line of one of the device's attributes, or NULL. The caller frees it. */
+static char *read_attribute(const Core *c, const char *name, const char *attribute)
+{
+        AUTO(freep) char *path = xasprintf("%s" CLASS_DIRECTORY "/%s/%s", c->paths.root, name, attribute);
         char *text = NULL;
 
         if (fs_read_file(path, 256, &text, NULL) >= 0)
                 text[strcspn(text, "\n")] = '\0';
         return text;
+}
+
+static bool is_softdog(const Core *c, const char *name)
+{
+        AUTO(freep) char *identity = read_attribute(c, name, "identity");
+
+        return str_eq(identity, SOFTDOG_IDENTITY);
+}
+
+/* Asks the kernel whether the driver has registered the watchdog with this name. */
+static bool belongs_to(const Core *c, const char *name, const char *driver)
+{
+        AUTO(freep) char *link = xasprintf("%s" CLASS_DIRECTORY "/%s/device/driver/module", c->paths.root, name);
+        AUTO(freep) char *module = realpath(link, NULL);
+
+        if (str_eq(driver, "softdog")) /* it has no hardware */
+                return is_softdog(c, name);
+        return module && str_eq(strrchr(module, '/') + 1, driver);
+}
+
+static bool has_any_watchdog(const Core *c, const char *driver)
+{
+        AUTO(freep) char *directory = xasprintf("%s" CLASS_DIRECTORY, c->paths.root);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) fs_list_dir(directory, &names); /* it is missing until the first watchdog is registered */
+        VEC_EACH (name, &names)
+                if (belongs_to(c, *name, driver))
+                        return true;
+        return false;
+}
+
+/* Whether the driver provides the device, now or after the next boot. */
+static bool provides(const Core *c, const char *driver, const char *device)
+{
+        const char *name = get_class_name(device);
+
+        if (!exists(c, device))
+                return false;
+        /* ipmi_watchdog has no entry in the class. It takes /dev/watchdog, which no other driver then gets. */
+        if (str_eq(driver, "ipmi_watchdog"))
+                return str_eq(device, DEFAULT_DEVICE) && !exists(c, CLASS_DIRECTORY "/watchdog0");
+        /* softdog keeps the device only until the next boot, which loads the driver in its place. */
+        return is_softdog(c, name) ? has_any_watchdog(c, driver) : belongs_to(c, name, driver);
 }
 
 static int load_now(Job *j, const char *driver, const char *device, struct storaged_error *err)
@@ -47,13 +97,13 @@ static int load_now(Job *j, const char *driver, const char *device, struct stora
         AUTO(freep) char *modprobe = xasprintf("%s/sbin/modprobe", c->paths.root);
 
         TRY(job_run(j, (const char *[]) { modprobe, driver, NULL }, MODPROBE_TIMEOUT_S, NULL, err));
-        for (const uint64_t end = now_usec() + DEVICE_WAIT_USEC; !exists(c, device);) {
+        for (const uint64_t end = now_usec() + DEVICE_WAIT_USEC; !provides(c, driver, device);) {
                 if (now_usec() >= end)
                         return error_set(err, -ENODEV,
-                                         MSG(DRIVER_GIVES_NO_WATCHDOG,
-                                             "%s does not exist after loading %s: choose another --driver, or another "
+                                         MSG(DRIVER_DOES_NOT_PROVIDE_WATCHDOG,
+                                             "the driver %s does not provide %s: choose another --driver, or another "
                                              "device with `pvesm fencing set --watchdog`"),
-                                         device, driver);
+                                         driver, device);
                 TRY(job_sleep(j, DEVICE_POLL_USEC, err));
         }
         return 0;
@@ -74,12 +124,18 @@ static int load_at_boot(Core *c, void *driver, struct storaged_error *err)
 /* Returns the driver that the node needs if the caller has chosen none, or NULL. */
 static const char *choose_driver(const Core *c, const char *device)
 {
-        AUTO(freep) char *identity = read_identity(c, device);
-
         if (!exists(c, device))
                 return "softdog";
         /* A softdog that was loaded by hand would be gone after a reboot, unless another driver is to follow it. */
-        return str_eq(identity, SOFTDOG_IDENTITY) && !exists(c, BOOT_FILE) ? "softdog" : NULL;
+        return is_softdog(c, get_class_name(device)) && !exists(c, BOOT_FILE) ? "softdog" : NULL;
+}
+
+/* A watchdog that can't be stopped is not tested, because it would stay armed until the next boot. */
+static int test_watchdog(Core *c, const FencingOptions *o, struct storaged_error *err)
+{
+        AUTO(freep) char *nowayout = read_attribute(c, get_class_name(o->watchdog), "nowayout");
+
+        return str_eq(nowayout, "1") ? 0 : fencing_try_watchdog(c, o, err);
 }
 
 int job_watchdog_provide(Job *j, const char *driver, json_object **ret, struct storaged_error *err)
@@ -89,15 +145,16 @@ int job_watchdog_provide(Job *j, const char *driver, json_object **ret, struct s
         AUTO(freep) char *identity = NULL;
         Core *c = job_get_core(j);
 
-        TRY(job_fencing_state_load(j, &fencing, err));
+        TRY(job_fencing_state_load_as(j, true, &fencing, err));
         driver = driver ?: choose_driver(c, device);
         if (driver) {
                 TRY(load_now(j, driver, device, err));
                 TRY(job_in_io_thread(j, load_at_boot, (void *) driver, err));
         }
+        TRY(test_watchdog(c, &fencing.options, err));
         /* An earlier attempt to arm the watchdog may be waiting minutes for its next turn. */
         background_task_schedule(c, &fencing_background_task, 0);
-        identity = read_identity(c, device);
+        identity = read_attribute(c, get_class_name(device), "identity");
         *ret = JSON_OBJECT(J_STRING("device", device), J_TEXT("identity", identity), J_STRING("driver", driver));
         return 0;
 }

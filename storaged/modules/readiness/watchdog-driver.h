@@ -7,7 +7,7 @@
 extern const char *const watchdog_drivers[];
 
 /*
- * Loads `driver`. If that is NULL, it loads softdog unless the node has a watchdog. Returns {"device", "identity"?,
- * "driver"?}, where "driver" is the module that the node now loads at each boot.
+ * Loads `driver`, and tests the watchdog. If `driver` is NULL, it loads softdog unless the node has a watchdog. Returns
+ * {"device", "identity"?, "driver"?}, where "driver" is the module that the node now loads at each boot.
  */
 int job_watchdog_provide(Job *j, const char *driver, json_object **ret, struct storaged_error *err);

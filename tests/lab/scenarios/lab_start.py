@@ -59,6 +59,7 @@ class LibvirtPage(DomainWords, PageCase):
         cluster.on_all(ALL, lambda n: self.must(n, "echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf"))
         self.must(1, "storagectl fencing set --watchdog /dev/watchdog1 --watchdog-timeout 30 --fence-delay 28", timeout=PATIENCE)
         report = self.follow(1, "ha-manager enable")
+        self.assertNotIn("armed", self.enter(1, "storagectl fencing list"))
         self.follow(1, "ha-manager add")
         self.repeat(1, "ha-manager plan", r"(?s)Any one node may fail.*If n2 fails:\s+vm:web goes to")
         return report
@@ -70,7 +71,7 @@ class LibvirtPage(DomainWords, PageCase):
 
 
 class LibvirtOnLun(LibvirtPage):
-    UP = (*LibvirtPage.UP, "--luns", "1", "--size", "20480")
+    UP = (*LibvirtPage.UP, "--luns", "2", "--size", "20480")
     OTHER_ALTERNATIVE = "An NFS export"
     VALUES = LibvirtPage.VALUES | SAN_VALUES
 
@@ -85,11 +86,35 @@ class LibvirtOnLun(LibvirtPage):
         for n in ALL:
             self.assertRegex(output, rf"n{n} +online +ibm active")
 
+    def a_lun_in_use_is_refused(self) -> None:
+        """The second LUN gets a reservation key, and then data without a signature, as from a machine outside the cluster."""
+        wwid = san.wwid(2)
+        create, extend = f"storagectl vg add {wwid} --vgname other", f"storagectl vg extend {wwid} --vgname ibm"
+        path = "/dev/" + self.must(3, f"grep -l {wwid[1:]} /sys/block/sd*/device/wwid").split("/")[3]
+
+        def refused(command: str, reason: str) -> None:
+            status, output = self.attempt(1, command)
+            self.tell("n1#", f"{command}\n{output}")
+            self.assertNotEqual(status, 0, output)
+            self.assertIn(reason, output)
+
+        self.must(3, f"sg_turs -n 8 {path}; sg_persist --out --register --param-sark=abc {path}")
+        refused(f"storagectl add lvm other --lun {wwid} --dry-run", "reservation key 0x0000000000000abc")
+        self.must(3, f"sg_persist --out --register --param-rk=abc {path}")
+        self.must(3, f"echo a database | dd of={path} bs=1M seek=20479 conv=fsync status=none")
+        for command in f"storagectl add lvm other --lun {wwid} --test-array 0", create, extend:
+            refused(command, "data of an unknown type at 20479 MiB")
+        self.enter(1, f"{create} --force --wipe-signature unknown")
+        # A LUN whose group was removed needs no --force, although it keeps its data.
+        self.enter(1, "storagectl vg remove other")
+        self.enter(1, create)
+
     # Guarantee: upgrades
     def test_from_three_machines_to_a_failover(self) -> None:
         self.install()
         self.create_cluster()
         self.add_storage()
+        self.a_lun_in_use_is_refused()
         self.create_guest()
         self.assertNotIn("STORAGE_CANNOT_FENCE", self.turn_on_ha())
         self.fail_over()

@@ -20,9 +20,9 @@ export const disarmForm = (): FormSpec => ({
   run: (params) => request('POST', '/cluster/ha/status/disarm-ha', params),
 });
 
-export const fencingForm = (mode: 'auto' | 'manual'): FormSpec => ({
-  title: t(mode),
-  intro: t(`${mode}Help`),
+export const fencingForm = (mode: 'ha' | 'manual'): FormSpec => ({
+  title: t(mode === 'ha' ? 'auto' : 'manual'),
+  intro: t(mode === 'ha' ? 'autoHelp' : 'manualHelp'),
   danger: true,
   command: ['fencing', 'set', '--mode', mode],
   run: () => request('PUT', '/cluster/fence', { mode }),

@@ -25,7 +25,7 @@ function Switches({ rows, mode }: { rows: Status[]; mode?: string }) {
   const isDisarmed = rows.some((row) => row['armed-state'] === 'disarmed');
   const fencing = formAction(
     obstacle({ privilege: 'Sys.Modify' }),
-    fencingForm(mode === 'auto' ? 'manual' : 'auto'),
+    fencingForm(mode === 'manual' ? 'ha' : 'manual'),
   );
   const arming = formAction(obstacle(CONSOLE), isDisarmed ? armForm() : disarmForm());
   return (

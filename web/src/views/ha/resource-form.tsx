@@ -43,7 +43,7 @@ export const volumesField = (): Field => ({ name: 'volumes', label: t('volumes')
 /** HA refuses a resource while fencing is manual, so the form offers to change that first. */
 function Intro() {
   const needsFencing = useOutlook().data?.problems.some(({ code }) => code === 'HA_FENCING_MANUAL');
-  const turnOn = formAction(useObstacle()({ privilege: 'Sys.Modify' }), fencingForm('auto'));
+  const turnOn = formAction(useObstacle()({ privilege: 'Sys.Modify' }), fencingForm('ha'));
   return (
     <>
       <p>{t('addHelp')}</p>

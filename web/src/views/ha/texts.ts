@@ -82,10 +82,10 @@ export const t = catalogue({
     'Увімкнути автоматичне блокування',
   ],
   autoHelp: [
-    'A lost node is cut off from the shared storages, and each node arms its watchdog. A node without quorum may then be reset; if the whole cluster loses quorum, all of them.',
-    'Ein ausgefallener Knoten wird von den gemeinsamen Speichern getrennt, und jeder Knoten aktiviert seinen Watchdog. Ein Knoten ohne Quorum kann dann zurückgesetzt werden; verliert der ganze Cluster das Quorum, alle.',
-    '失联节点将与共享存储断开，各节点启用看门狗。此后未达法定票数的节点可能被重置；若整个集群失去法定票数，所有节点都可能被重置。',
-    'Втрачений вузол відрізається від спільних сховищ, і кожен вузол вмикає сторожовий таймер. Вузол без кворуму тоді може бути перезавантажено; якщо кворум втратить увесь кластер — усі вузли.',
+    'While any guest is under HA, a lost node is cut off from the shared storages. A node that runs an HA guest arms its watchdog, and may be reset if it loses quorum.',
+    'Solange ein Gast unter HA steht, wird ein ausgefallener Knoten von den gemeinsamen Speichern getrennt. Ein Knoten mit einem HA-Gast aktiviert seinen Watchdog und kann zurückgesetzt werden, wenn er das Quorum verliert.',
+    '只要有客户机纳入 HA，失联节点就会与共享存储断开。运行 HA 客户机的节点会启用看门狗，失去法定票数时可能被重置。',
+    'Поки хоч одна машина під HA, втрачений вузол відрізається від спільних сховищ. Вузол із HA-машиною вмикає сторожовий таймер, і його може бути перезавантажено, якщо він втратить кворум.',
   ],
   manual: [
     'Turn off automatic fencing',
