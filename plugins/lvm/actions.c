@@ -761,8 +761,18 @@ static int protect_layers(Act *a)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
 
-        return a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err)
-                       ?: chain_protect(a->l, &vol, a->err);
+        TRY(a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err));
+        TRY(chain_protect(a->l, &vol, a->err));
+        layer_links_renew(a->l, &vol);
+        return 0;
+}
+
+static int link_start(Act *a)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        TRY(a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err));
+        return layer_links_prepare_start(a->l, &vol, arg(a, "link") ?: "", a->err);
 }
 
 static int check_merge(Act *a)
@@ -927,6 +937,18 @@ static const struct storaged_property p_snapshot[] = {
         { 0 },
 };
 
+static const struct storaged_property p_link[] = {
+        { .name = "volume",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The volume's name." },
+        { .name = "link",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The path in the guest's definition." },
+        { 0 },
+};
+
 static const struct storaged_property p_volumes[] = { { .name = "volumes",
                                                         .type = STORAGED_PROPERTY_STRING,
                                                         .flags = STORAGED_PROPERTY_REQUIRED,
@@ -990,6 +1012,7 @@ static const struct {
         { "drop-hints", drop_hints },
         { "await-luns", await_luns },
         { "link-layers", link_layers },
+        { "link-start", link_start },
         { "bypass-top", bypass_top },
         { "mark-incomplete", mark_incomplete },
         { "mark-guarded", mark_guarded },
@@ -1074,6 +1097,7 @@ const struct storaged_action lvm_actions[] = {
         { "inflate-step", "Take the next step that gives a thin disk its full size.", STORAGE, inflate_step_params },
         { "inflate-abort", "Give that up, and leave the disk thin.", STORAGE, p_volume },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
+        { "link-start", "Point such a path to the volume, for a guest that is about to start.", STORAGE, p_link },
         { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE,
           free_space_trim_params },
         { "empty-merged", "Empty the layer that a guest had merged before it died.", STORAGE, p_snapshot },

@@ -11,6 +11,7 @@
 #include "common-lvm/stray.h"
 #include "lvm/incomplete.h"
 #include "lvm/layers/chain.h"
+#include "lvm/layers/layer-links.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
 #include "lvm/locks/lost.h"
@@ -243,6 +244,8 @@ static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode
                 drop_broken_bitmaps(l, vol);
                 trim_snapshots(l, vol);
         }
+        if (r == 0 && str_eq(vol->format, "qcow2"))
+                layer_links_add(l, vol);
         return r;
 }
 
@@ -358,6 +361,8 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct sto
         r = snap ? deactivate_snapshot(l, vol, snap, err) : lvm_deactivate(l, vol->name, err);
         if (r == 0 && !snap)
                 r = lvm_each_snapshot(l, vol, walk_link, &w);
+        if (r == 0 && !snap && str_eq(vol->format, "qcow2"))
+                layer_links_remove(l, vol->name);
         if (r == 0 && template_of(l, vol->name, base))
                 (void) template_let_go(l, base, NULL); /* others may read it */
         return r;

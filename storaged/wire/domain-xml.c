@@ -2,6 +2,7 @@
 /* The XML is searched as a plain string. libvirt escapes users' texts, so they can't be mistaken for elements. */
 #include "base/try.h"
 #include "wire/domain-xml.h"
+#include "wire/image/layer-link.h"
 
 #include <stdio.h>
 
@@ -116,6 +117,7 @@ static int copy_value(const char *value, char **ret)
         if (!*ret)
                 return -ENOMEM;
         domain_xml_unescape(*ret);
+        layer_link_to_path(*ret);
         return 0;
 }
 
@@ -135,7 +137,19 @@ static int add_disk(const char *xml, const char *end, DomainDisks *d)
         disk = &d->all.items[d->all.n - 1];
         TRY(copy_value(slot, &disk->slot));
         TRY(copy_value(image, &disk->image));
-        return copy_value(mirror, &disk->mirror);
+        TRY(copy_value(mirror, &disk->mirror));
+        /* A merge between two layers of one volume leaves the guest on that volume. */
+        if (mirror && layer_is_link(mirror) && str_eq(disk->mirror, disk->image))
+                free(TAKE(disk->mirror));
+        return 0;
+}
+
+static const char *skip_to_devices(const char *xml)
+{
+        /* Take the last <devices>, because the jobs and metadata before it may name disks, too. */
+        for (const char *next; (next = strstr(xml, "<devices>"));)
+                xml = next + 1;
+        return xml;
 }
 
 int domain_xml_read_disks(const char *xml, DomainDisks *ret)
@@ -145,9 +159,7 @@ int domain_xml_read_disks(const char *xml, DomainDisks *ret)
 
         domain_xml_read_uuid(xml, ret->uuid);
         ret->is_taking_snapshot = domain_xml_is_taking_snapshot(xml);
-        /* Skip to the last <devices>, because the jobs and metadata before it may name disks, too. */
-        while ((end = strstr(xml, "<devices>")))
-                xml = end + 1;
+        xml = skip_to_devices(xml);
         for (; r >= 0 && (xml = strstr(xml, "<disk ")) && (end = strstr(xml, "</disk>")); xml = end)
                 r = add_disk(xml, end, ret);
         return r;
@@ -161,6 +173,67 @@ bool domain_xml_has_source(const char *xml, const char *image)
                 if (copy_value(find_image(xml, end), &found) >= 0 && str_eq(found, image))
                         return true;
         }
+        return false;
+}
+
+/* Returns the value of the first source between `disk` and `end` that stands for the volume at `path`, or NULL. */
+static const char *find_spelling(const char *disk, const char *end, const char *path)
+{
+        for (; (disk = find_before(disk, end, "<source ")); disk++) {
+                const char *value = find_value(disk, " dev='");
+                AUTO(freep) char *found = NULL;
+
+                if (copy_value(value, &found) >= 0 && str_eq(found, path))
+                        return value;
+        }
+        return NULL;
+}
+
+/* Returns how the running guest's disk in this slot spells the volume at `path`, or NULL if it does not have it. */
+static const char *find_open_spelling(const char *status, const char *slot, const char *path)
+{
+        const char *disk = skip_to_devices(status ?: "");
+
+        for (const char *end; (disk = strstr(disk, "<disk ")) && (end = strstr(disk, "</disk>")); disk = end) {
+                const char *other = find_value(find_before(disk, end, "<target "), " dev='");
+
+                if (other && strncmp(other, slot, strcspn(slot, "'") + 1) == 0)
+                        return find_spelling(disk, end, path);
+        }
+        return NULL;
+}
+
+static bool has_other_link(const char *disk, const char *end, const char *status)
+{
+        const char *slot = find_value(find_before(disk, end, "<target "), " dev='");
+
+        for (; slot && (disk = find_before(disk, end, "<source ")); disk++) {
+                const char *value = find_value(disk, " dev='");
+                AUTO(freep) char *path = NULL;
+
+                if (!value || copy_value(value, &path) < 0)
+                        continue;
+                if (status && layer_skip_detour(value) != value)
+                        return false; /* the guest is reopening this disk */
+                const char *open = find_open_spelling(status, slot, path);
+                if (!layer_is_link(value) && !(open && layer_is_link(open)))
+                        continue;
+                if (!open || find_before(disk + 1, end, "<source "))
+                        return true;
+                return strncmp(value, open, strcspn(value, "'") + 1) != 0;
+        }
+        return false;
+}
+
+bool domain_xml_has_other_links(const char *stored, const char *status)
+{
+        const char *disk = skip_to_devices(stored);
+
+        if (!strstr(stored, LAYER_LINKS) && !strstr(status ?: "", LAYER_LINKS))
+                return false;
+        for (const char *end; (disk = strstr(disk, "<disk ")) && (end = strstr(disk, "</disk>")); disk = end)
+                if (has_other_link(disk, end, status))
+                        return true;
         return false;
 }
 

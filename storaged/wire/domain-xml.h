@@ -8,7 +8,10 @@
 /* the file with the domain's definition in the directory of an exported guest */
 #define EXPORT_DEFINITION "domain.xml"
 
-/* One disk of a libvirt domain. Its images are given as paths, or as names of volumes in a pool or on the network. */
+/*
+ * One disk of a libvirt domain. Its images are given as paths, or as names of volumes in a pool or on the network. A
+ * link to a layer (wire/image/layer-link.h) is given as the path of its volume.
+ */
 typedef struct DomainDisk {
         char *slot, *image;
         char *mirror; /* the image to which a block job may pivot; or NULL */
@@ -47,6 +50,11 @@ int domain_xml_read_disks(const char *xml, DomainDisks *ret);
 int domain_xml_has_switched(const char *before, const char *after);
 /* Whether the image is a disk, a layer of one, or the target of a copy. */
 bool domain_xml_has_source(const char *xml, const char *image);
+/*
+ * Whether a disk's link in the stored definition is not the one that the running guest has for that volume, or lists
+ * layers below it. `status` is NULL if the guest does not run, and then each link counts.
+ */
+bool domain_xml_has_other_links(const char *stored, const char *status);
 /* Reads the domain's UUID. The result is "" if there is no UUID or `xml` is NULL. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
 /* Returns QEMU's process id from a status file, or 0. */

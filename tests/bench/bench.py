@@ -4,7 +4,7 @@
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
                                      copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup
-                                     increments scale many_guests many_nodes sick failover failover_tuned failover_native
+                                     increments snapshots scale many_guests many_nodes sick failover failover_tuned failover_native
     bench.py --compare FIRST SECOND  names each ratio that differs by more than 0.1 between two runs' JSON files
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
@@ -386,6 +386,10 @@ class Bench:
         from tests.bench import thin_figures  # pylint: disable=import-outside-toplevel
         thin_figures.idle_figures(self, record)
 
+    def snapshots(self):
+        from tests.bench import snapshot_figures  # pylint: disable=import-outside-toplevel
+        snapshot_figures.figures(self, record)
+
     def failover(self):
         from tests.bench import failover_figures  # pylint: disable=import-outside-toplevel
         failover_figures.figures(self, record)
@@ -450,7 +454,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "thinidle", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "guestbackup", "increments",
+             "mirror", "guestmigrate", "guestbackup", "increments", "snapshots",
              "scale", "many_guests", "many_nodes", "sick", "failover", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "wire/domain-xml.h"
+#include "wire/image/layer-link.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,5 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         assert(!strchr(d.uuid, '/'));
         VEC_EACH (disk, &d.all)
                 assert(disk->image && domain_disks_find(&d, disk->slot));
+        (void) domain_xml_has_other_links(xml, xml);
+        (void) domain_xml_has_other_links(xml, NULL);
+        layer_links_to_paths(xml);
+        assert(strlen(xml) <= size);
         return 0;
 }

@@ -60,6 +60,13 @@ static char *name_device(dev_t device)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
+char *place_name_device(const char *path)
+{
+        struct stat st;
+
+        return path_is_device(path) && stat(path, &st) == 0 && S_ISBLK(st.st_mode) ? name_device(st.st_rdev) : NULL;
+}
+
 /* Derives /dev/VG/LV or rbd:POOL/IMAGE from the name of a link, for a device that is not active. */
 static char *name_link(const char *path)
 {
@@ -69,6 +76,12 @@ static char *name_link(const char *path)
         const char *image = cluster && strchr(cluster, '/') ? strchr(cluster, '/') + 1 : str_skip(path, "/dev/rbd/");
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
+        if (str_skip(path, LAYER_LINKS "/")) {
+                char *plain = xstrdup(path);
+
+                layer_link_to_path(plain);
+                return plain;
+        }
         if (image)
                 strbuf_addf(&b, "rbd:%s", image);
         else if (map)

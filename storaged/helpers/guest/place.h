@@ -28,3 +28,5 @@ int place_describe(json_object *places, const char *name, json_object *disk);
  * linked directory. Comparing names would miss that. If so, sets "volume" in the result.
  */
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row);
+/* Returns the present name of the device at `path`, as /dev/VG/LV or rbd:POOL/IMAGE, or NULL. The caller frees it. */
+char *place_name_device(const char *path);

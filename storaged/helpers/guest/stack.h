@@ -17,6 +17,7 @@
  *   freeze    → {"frozen"?}: by the guest's agent. thaw takes "frozen" or "had-agent". Only in storaged-libvirt
  *   thin-copy makes the target of the disk's copy detect zeroes; only in storaged-libvirt
  *   tidy      cancels the commit, and closes what the guest no longer uses
+ *   follow    gives the stored definition the links that the guest has; only in storaged-libvirt
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest
  *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed
  */

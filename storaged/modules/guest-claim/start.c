@@ -10,6 +10,7 @@
 #include "core/config/config.h"
 #include "core/module.h"
 #include "modules/guest-claim/claim.h"
+#include "modules/guest-domain/disk-links.h"
 #include "modules/guest-domain/portable.h"
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
@@ -179,7 +180,7 @@ int job_domain_start(Job *j, const char *name, struct storaged_error *err)
         int r = prepare_pools(j, name, xml, &taken, err);
 
         if (r >= 0)
-                r = job_domain_call(j, "domain-start", name, NULL, NULL, err);
+                r = job_disk_links_start_domain(j, name, err);
         if (r < 0)
                 release(j, &taken);
         return r;

@@ -19,6 +19,7 @@
 #include "core/volume/lapse.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "modules/guest-domain/disk-links.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest-domain/saved.h"
@@ -261,8 +262,10 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
 
         if (f->compared.inode == 0)
                 removal_continue(job_get_core(j), f->name);
-        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->run, err) >= 0)
+        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->run, err) >= 0) {
                 f->compared = seen;
+                disk_links_follow_soon(job_get_core(j), f->name);
+        }
         if (memcmp(&seen, &f->seen, sizeof(seen)) == 0 || !membership_is_quorate(job_get_core(j)->members))
                 return 0;
         r = domain_read_pid(job_get_core(j), f->name, &pid, err);
@@ -323,6 +326,7 @@ static int update_guests(Core *c)
                 }
                 unsaved_note_end(c, &f->run);
                 removal_forget(c, f->name);
+                disk_links_follow_soon(c, f->name);
                 drop(all, i);
         }
         all->needs_full_check &= r < 0;

@@ -11,6 +11,7 @@ typedef struct GuestDomainModuleState {
         struct Incident *incidents; /* cases of possible data damage, the newest first (incidents.h) */
         struct Removal *removals;   /* the guests whose disks are being checked or taken away (hot-plug/removal.c) */
         json_object *plugged_disks; /* each running guest's disks in its last status file (hot-plug/removal.c) */
+        uint64_t links_checked_ns;  /* older definitions have been checked for their links (disk-links.c) */
 } GuestDomainModuleState;
 
 GuestDomainModuleState *guest_domain_module_state(const Core *c);

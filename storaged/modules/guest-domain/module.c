@@ -8,6 +8,7 @@
 #include "modules/guest-domain/hot-plug/removal.h"
 #include "modules/guest-domain/identity.h"
 #include "modules/guest-domain/incidents.h"
+#include "modules/guest-domain/disk-links.h"
 #include "modules/guest-domain/module-state.h"
 #include "modules/guest-domain/publish-running.h"
 #include "modules/guest-domain/published-domain.h"
@@ -47,7 +48,7 @@ const Module guest_domain_module = {
         .state = &state,
         .background_tasks = MODULE_BACKGROUND_TASKS(
                 &rename_background_task, &ceph_login_background_task, &superseded_background_task,
-                &publish_running_background_task, &follow_background_task, &disk_identity_background_task),
+                &publish_running_background_task, &follow_background_task, &disk_identity_background_task, &disk_links_background_task),
         .problem_checks = problem_checks,
         .hooks = {
                 .check_storage_change = job_ceph_login_check_change,

@@ -526,7 +526,7 @@ static int note_switch(Job *j, const DiskRef *disk, const DomainDisk *defined, c
 {
         bool is_same;
 
-        if (!defined || !live || layer_is_stand_in(live->image))
+        if (!defined || !live || strstr(live->image, LAYER_PARKING))
                 return 0;
         is_same = str_eq(layer_skip_detour(live->image), layer_skip_detour(defined->image));
         if (!is_same)

@@ -106,10 +106,15 @@ static int run(Job *j, Announcing *a, json_object **ret, struct storaged_error *
         return 0;
 }
 
-int job_announce(Job *j, const Announce *request, json_object **ret, struct storaged_error *err)
+int job_announce_in_task(Job *j, const Announce *request, json_object **ret, struct storaged_error *err)
 {
         AUTO(announcing_deinit) Announcing a = { .request = *request };
 
-        job_rename(j, NULL, request->volid);
         return run(j, &a, ret, err);
+}
+
+int job_announce(Job *j, const Announce *request, json_object **ret, struct storaged_error *err)
+{
+        job_rename(j, NULL, request->volid);
+        return job_announce_in_task(j, request, ret, err);
 }

@@ -26,3 +26,5 @@ typedef struct Announce {
 
 /* Records the announcement. *ret is {"unfinished"}, which tells whether the volume already had a move state. */
 int job_announce(Job *j, const Announce *request, json_object **ret, struct storaged_error *err);
+/* The same as one step of a longer job, which keeps its name. */
+int job_announce_in_task(Job *j, const Announce *request, json_object **ret, struct storaged_error *err);

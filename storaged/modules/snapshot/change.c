@@ -6,6 +6,7 @@
 #include "modules/snapshot/change.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <storaged/plugin.h>
 
 #include "base/alloc.h"
@@ -20,10 +21,10 @@
 #include "modules/snapshot/record-kinds.h"
 #include "modules/thin/extend.h"
 #include "wire/error-objects.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
-#define LINK_ACTION "link-layers"
 #define SNAPSHOT_MAX_S 300 /* the longest time for one disk's snapshot, including the wait for its lock */
 
 static const char *const actions[] = { "add", "remove" };
@@ -195,7 +196,7 @@ bool change_can_be_live(const Core *core, const char *volid)
         const char *volname;
         const StorageConfig *s = volid_split(volid, id, &volname, NULL) < 0 ? NULL : config_find(core->config, id);
 
-        return s && s->type && type_find_action(s->type, LINK_ACTION) && str_ends_with(volid, ".qcow2");
+        return s && s->type && type_find_action(s->type, LAYER_LINK_ACTION) && str_ends_with(volid, ".qcow2");
 }
 
 int change_fault(const char *point, struct storaged_error *err)
@@ -243,7 +244,7 @@ int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_e
 {
         AUTO_JSON *answer = NULL;
 
-        TRY(change_run_action(j, d, LINK_ACTION, NULL, NULL, &answer, err));
+        TRY(change_run_action(j, d, LAYER_LINK_ACTION, NULL, NULL, &answer, err));
         layers_deinit(&d->layers);
         TRY(json_struct_read(layers_fields, answer, &d->layers, err));
         return change_read_open(j, c, d, err);
@@ -322,7 +323,15 @@ int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_err
 
         strlist_deinit(&d->layers.open);
         TRY(r);
-        return json_struct_read(layers_fields, answer, &d->layers, err);
+        TRY(json_struct_read(layers_fields, answer, &d->layers, err));
+        /* A layer can have several links, and the guest keeps the one by which it has opened the layer. */
+        VEC_EACH (path, &d->layers.open) {
+                char device[PATH_MAX] = "";
+
+                if (layer_is_link(*path) && readlink(*path, device, sizeof(device) - 1) > 0)
+                        layers_adopt_link(&d->layers, *path, device);
+        }
+        return 0;
 }
 
 static int note_pause(Job *j, void *change, struct storaged_error *err)

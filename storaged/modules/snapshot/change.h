@@ -22,6 +22,7 @@ typedef struct ChangeDisk {
         /* The following members are not in the journal. */
         Layers layers;
         OpLock *op_lock;
+        bool has_switched;   /* this job has seen the guest leave its merged top layer, and `layers` shows that */
         bool is_deactivated; /* a rollback has deactivated the volume, and has to activate it again */
         int64_t ctime;       /* the file's ctime before a rollback, or 0 */
 } ChangeDisk;
@@ -144,8 +145,8 @@ int rollback_bar_start(Job *j, Change *c, struct storaged_error *err);
 /* Frees the layers that were replaced, and the spare space of the snapshot `image`. A failure is only logged. */
 void reconcile_space(Job *j, Change *c, const char *image);
 /*
- * Completes a snapshot change once the volumes' image chains match the images that the guest has open. Makes a libvirt
- * guest reopen its images by their normal paths, and removes the change's journal.
+ * Completes a snapshot change once the volumes' image chains match the images that the guest has open. Corrects a
+ * libvirt guest's stored definition, and removes the change's journal.
  */
 int reconcile_finish(Job *j, Change *c, struct storaged_error *err);
 /* Makes the volumes agree with what the guest has open, resumes the guest, and removes the journal. */

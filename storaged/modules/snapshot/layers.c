@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "base/alloc.h"
 #include "modules/snapshot/layers.h"
 
 static const JsonField layer_fields[] = {
         JSON_STRING(Layer, name, "name", JSON_REQUIRED),
         JSON_STRING(Layer, path, "path", JSON_REQUIRED),
         JSON_STRING(Layer, link, "link", JSON_REQUIRED),
+        JSON_STRING(Layer, device, "device"),
         { 0 },
 };
 
@@ -19,6 +21,13 @@ const JsonField layers_fields[] = {
 void layers_deinit(Layers *l)
 {
         json_struct_deinit(layers_fields, l);
+}
+
+void layers_adopt_link(Layers *l, const char *link, const char *device)
+{
+        VEC_EACH (layer, &l->stored)
+                if (str_eq(layer->device, device))
+                        str_assign(&layer->link, link);
 }
 
 static bool are_open(const Layers *l, size_t first, bool accepts_paths)

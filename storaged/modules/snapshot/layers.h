@@ -6,6 +6,7 @@
 typedef struct Layer {
         char *name;        /* the name of the layer's snapshot, or STORAGED_CHAIN_TOP */
         char *path, *link; /* the image's current path, and a link that survives renames (wire/image/layer-link.h) */
+        char *device;      /* what each link to the image points to */
 } Layer;
 
 /* The images of a disk, as the storage and the guest see them. Both lists begin with the top layer. */
@@ -27,6 +28,8 @@ enum layers_match {
 };
 
 enum layers_match layers_match(const Layers *l);
+/* Records that the guest has the layer on `device` open through `link`, which then counts as that layer's link. */
+void layers_adopt_link(Layers *l, const char *link, const char *device);
 /* Returns the stored layer with the given name, or NULL. The result is borrowed. */
 const Layer *layers_find(const Layers *l, const char *name);
 /*

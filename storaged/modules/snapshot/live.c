@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Takes a snapshot under a running guest. The guest first reopens its images by links that no rename affects. Then the
- * storage puts an empty overlay on each disk. Through the overlay, the volume still shows what the guest writes below.
- * Finally the guest switches to all overlays at once.
+ * Takes a snapshot under a running guest. The guest needs its images open through links that no rename affects, and
+ * reopens them first if it has not started on those. Then the storage puts an empty overlay on each disk. Through the
+ * overlay, the volume still shows what the guest writes below. Finally the guest switches to all overlays at once.
  */
 #include "modules/snapshot/change.h"
 

@@ -9,6 +9,7 @@
  * If the child is the top layer, the guest is switched to the merged image, and its first write there would make the
  * child outdated. So the guest is paused from before the switch until the child has been emptied.
  */
+#include "modules/snapshot/announce.h"
 #include "modules/snapshot/change.h"
 
 #include <assert.h>
@@ -172,6 +173,25 @@ static int pivot(Commit *m)
         return job_block_job_await(m->job, &m->block_job, BLOCK_JOB_CONCLUDED, &m->status, m->err);
 }
 
+/*
+ * Pauses the guest again if somebody has resumed it during the switch. Its writes have outdated the top layer, so the
+ * volume gets a move state, which refuses a start until that layer is replaced.
+ */
+static int undo_foreign_resume(Commit *m)
+{
+        Change *c = m->change;
+        AUTO(freep) char *volid = xasprintf("%s:%s", m->disk->storage, m->disk->volname);
+        AUTO_JSON *ignored = NULL;
+
+        if (TRY(job_guest_get_state(m->job, &c->control, m->err)) != RUN_RUNNING)
+                return 0;
+        job_log(m->job, "the block job has completed, but somebody has resumed the guest too early");
+        c->lock = cluster_lock_release(c->lock);
+        TRY(job_announce_in_task(m->job, &(Announce) { ANNOUNCE_MERGING, volid, c->name }, &ignored, m->err));
+        TRY(change_pause(m->job, c, m->err));
+        return change_fault("merge.paused-again", m->err);
+}
+
 static int run_block_job(Commit *m)
 {
         Change *c = m->change;
@@ -189,7 +209,8 @@ static int run_block_job(Commit *m)
                         c->name,
                         m->status.error
                                 ?: MSG(CANCELLED_STORAGE_HAS_FAILED, "it was cancelled, or the storage has failed"));
-        return 0;
+        m->disk->has_switched = m->is_of_top;
+        return m->is_of_top ? undo_foreign_resume(m) : 0;
 }
 
 static int commit_child(Commit *m)

@@ -3,6 +3,7 @@
  * Finishes or undoes a change of snapshots, wherever it has stopped. The volumes are made to match the images that the
  * guest has open. The guest is never switched back to other images.
  */
+#include "modules/guest-domain/disk-links.h"
 #include "modules/snapshot/change.h"
 
 #include <inttypes.h>
@@ -67,15 +68,19 @@ static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *
  */
 static int reconcile_disk(Job *j, Change *c, ChangeDisk *d, bool are_layers_known, struct storaged_error *err)
 {
+        const bool has_just_switched = are_layers_known && d->has_switched;
         const char *above;
 
-        TRY(change_run_in_guest(j, c, d, "tidy", err));
+        /* libvirt has closed the merged layer by itself. */
+        if (!has_just_switched || c->guest.owner != GUEST_LIBVIRT)
+                TRY(change_run_in_guest(j, c, d, "tidy", err));
         TRY(change_fault("merge.dismissed", err));
         if (!are_layers_known) {
                 TRY(change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, err));
                 TRY(change_read_layers(j, c, d, err));
+        } else if (!has_just_switched) {
+                TRY(change_read_open(j, c, d, err));
         }
-        TRY(change_read_open(j, c, d, err));
         if (layers_match(&d->layers) == LAYERS_BYPASSED)
                 return replace_top(j, c, d, err);
         above = layers_find_above_merged(&d->layers, c->name, c->child_link);
@@ -146,16 +151,24 @@ static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
         return r;
 }
 
+/* Leaves the disk of a libvirt guest with the same path as its stored definition has. */
+static int finish_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
+{
+        if (!disk_links_may_stay(job_get_core(j)))
+                TRY(unpin_disk(j, c, d, err));
+        return change_run_in_guest(j, c, d, "follow", err);
+}
+
 static bool is_guest_gone(const Change *c)
 {
         return !c->guest.is_running || guest_process_has_ended(c->process, 0);
 }
 
-/* Makes the guest reopen all disks by their paths, and cleans up the disks that the guest no longer has. */
-static int unpin_disks(Job *j, Change *c, struct storaged_error *err)
+/* Finishes the disks of a libvirt guest, and cleans up those that the guest no longer has. */
+static int finish_disks(Job *j, Change *c, struct storaged_error *err)
 {
         CHANGE_EACH_DISK (d, c) {
-                int r = guest_process_has_ended(c->process, 0) ? 0 : unpin_disk(j, c, d, err);
+                int r = guest_process_has_ended(c->process, 0) ? 0 : finish_disk(j, c, d, err);
 
                 if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
                         if (!c->is_cut_short)
@@ -172,7 +185,7 @@ int reconcile_finish(Job *j, Change *c, struct storaged_error *err)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (c->guest.owner == GUEST_LIBVIRT && !c->is_in_place)
-                TRY(unpin_disks(j, c, err));
+                TRY(finish_disks(j, c, err));
         if (!guest_process_has_ended(c->process, 0)) {
                 TRY(change_resume(j, c, err));
                 TRY(change_thaw(j, c, err));

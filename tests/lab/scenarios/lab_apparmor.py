@@ -41,7 +41,7 @@ class AppArmor(DomainWords, HaWords, LabCase):
                        pvesm activate {CLONE}
                        qemu-io -c 'write -P 2 2M 4k' {DEVICE}""")
         self.define_domain(1, DEVICE)
-        self.sh(1, "pvesm guest snapshot add web monday; pvesm guest snapshot add web tuesday; virsh start web")
+        self.sh(1, "pvesm guest snapshot add web monday; pvesm guest snapshot add web tuesday; pvesm guest start web")
         self.domain_writes(1)
         layers = f"{TEMPLATE} /dev/ibm/snap_vm-101-*"
         self.assertEqual(self.sh(1, f"blockdev --getro {layers}").split(), ["1"] * 3)

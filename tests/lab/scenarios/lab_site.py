@@ -192,7 +192,7 @@ class Tutorial(Steps):
     def has_both_disks(self, n):
         self.domain_writes(n)
         for target, volume in self.DISKS.items():
-            self.assertRegex(self.sh(n, "virsh domblklist web"), f"{target} +/dev/{volume.replace(':', '/')}")
+            self.assertRegex(self.sh(n, "virsh domblklist web"), f"{target} +/dev/.*{volume.replace(':', '[/@]')}")
             self.eventually(n, f"pvesm holders {volume} | grep -E '^n{n} +exclusive +lease'", 60)
         self.assertRegex(self.sh(n, "virsh domblkinfo web vdb"), rf"Capacity: +{6 << 30}\n")
 

@@ -7,7 +7,7 @@ import re
 
 from tests.lab.labkit import san
 from tests.lib.base.harness import main, wait_until
-from tests.lib.lab.labsnapshot import Blockdev, Domain, Drive, SnapshotCase
+from tests.lib.lab.labsnapshot import Blockdev, Domain, Drive, SnapshotCase, Started
 from tests.lib.lab.labthin import GUEST, PATIENCE
 
 
@@ -41,7 +41,10 @@ class Live(SnapshotCase):
         guest = self.guest(Domain)
         stored = guest.virsh("dumpxml", "--inactive")
         self.in_any_order(guest)
-        self.assertEqual(guest.virsh("dumpxml"), stored)
+        guest.assert_definition_returns(stored)
+
+    def test_any_order_on_links(self):
+        self.in_any_order(self.guest(Started))
 
     def trimmed(self, guest):
         """The guest starts on the trimmed layer, so its merge is the first change."""
@@ -230,6 +233,94 @@ s.recv(1); time.sleep(13)'""")  # longer than storaged waits for one answer
         self.assertIn(guest.disk, guest.virsh("dumpxml"))
 
 
+class Links(SnapshotCase):
+    """libvirt's guests open their layers through links, so that a snapshot does not pause them."""
+
+    def count_pauses(self, guest, *changes):
+        watch = f"virsh event --domain {guest.name} --event lifecycle --loop > /run/events & watcher=$!; sleep 2"
+        commands = "; ".join(f"pvesm guest snapshot {action} {guest.name} {name}" for action, name in map(str.split, changes))
+        # The last pause is the test's own, and shows that all events have arrived.
+        self.run_on(1, f"{watch}; {commands}; virsh suspend {guest.name}; virsh resume {guest.name}; sleep 2; kill $watcher")
+        return self.run_on(1, "cat /run/events").count("Suspended") - 1
+
+    def test_a_snapshot_of_two_disks_needs_no_pause(self):
+        guest = self.guest(Started, 2)
+        self.assertEqual(self.count_pauses(guest, "add s1", "add s2"), 0)
+        guest.assert_on_its_volume()
+        self.assertNotIn("backingStore", guest.virsh("dumpxml", "--inactive"))
+        self.assertEqual(self.run_on(1, f"qemu-img info -U --backing-chain {guest.source()}").count("file format: qcow2"), 3)
+        self.assertEqual(self.count_pauses(guest, "remove s2"), 2)
+        self.assertEqual([self.chain(guest, disk) for disk in (0, 1)], [["s1"], ["s1"]])
+        self.stop_and_check(guest)
+        wait_until(lambda: guest.source() == guest.disk, "the stopped guest has its plain path", PATIENCE, 1)
+
+    def test_a_guest_that_virsh_has_started_is_paused_once(self):
+        guest = self.guest(Domain)
+        self.assertEqual([self.count_pauses(guest, f"add {name}") for name in ("s1", "s2")], [1, 0])
+        self.run_on(1, f"sed 's|<name>|<uuid>{guest.virsh('domuuid')}</uuid>&|' /share/{guest.name}.xml | virsh define /dev/stdin")
+        guest.assert_on_its_volume()
+        self.stop_and_check(guest)
+
+    # Guarantee: no-lost-write
+    def test_an_old_link_stands_for_the_volume(self):
+        guest = self.guest(Started)
+        self.snapshot(guest, "add", "s1")
+        self.run_on(1, f"virsh dumpxml --inactive {guest.name} > /run/old.xml")
+        self.snapshot(guest, "add", "s2")
+        written = guest.freeze()
+        guest.kill()
+        self.run_on(1, f"virsh undefine {guest.name}; virsh create --paused /run/old.xml")
+        self.run_on(1, f"test {guest.source()} -ef {guest.disk}")
+        self.assertGreaterEqual(guest.count(), written)
+        self.snapshot(guest, "add", "s3")
+        self.assertEqual(self.chain(guest), ["s3", "s2", "s1"])
+        self.run_on(1, f"virsh dumpxml {guest.name} > /run/listed.xml; virsh destroy {guest.name}; virsh define /run/old.xml")
+        self.refused(1, "virsh create /run/listed.xml", "lists the layers below its link")
+
+    def test_a_link_with_the_name_of_a_new_snapshot_is_refused(self):
+        guest = self.guest(Started)
+        guest.kill()
+        self.snapshot(guest, "add", "s1")
+        guest.start(1)
+        self.snapshot(guest, "remove", "s1")
+        self.run_on(1, f"virsh dumpxml --inactive {guest.name} > /run/old.xml")
+        guest.kill()
+        self.snapshot(guest, "add", "s1")
+        self.refused(1, "virsh create /run/old.xml", "can't stand for volume")
+        guest.start(1)
+
+    # Guarantee: no-lost-write
+    def test_a_guest_that_was_resumed_by_hand_does_not_start_on_its_merged_top(self):
+        guest = self.guest(Started)
+        self.snapshot(guest, "add", "s1")
+        self.addCleanup(self.restart_storaged)
+        pid = self.stop_at("merge.paused-again=kill,merge.pending", f"pvesm snapshot remove {guest.volume} s1")
+        guest.virsh("resume")
+        guest.writes_on()
+        self.run_on(1, f"kill -CONT {pid}; while test -e /proc/{pid}/fd/0; do sleep 0.5; done")
+        self.assertIn("paused", guest.virsh("domstate"))
+        written = guest.written()
+        guest.kill(waits=False)
+        self.restart_storaged()
+        self.wait_settled()
+        self.refused(1, f"virsh start {guest.name}", "merge")
+        self.run_on(1, f"pvesm snapshot finish-merge {guest.volume}; pvesm activate {guest.volume}")
+        self.assertGreaterEqual(guest.count(), written)
+
+    def test_a_guest_that_was_resumed_by_hand_loses_nothing(self):
+        guest = self.guest(Started)
+        self.snapshot(guest, "add", "s1")
+        self.addCleanup(self.restart_storaged)
+        pid = self.stop_at("merge.pending", f"pvesm snapshot remove {guest.volume} s1")
+        guest.virsh("resume")
+        guest.writes_on()
+        self.run_on(1, f"kill -CONT {pid}")
+        self.wait_settled()
+        self.assertEqual(self.chain(guest), [])
+        self.stop_and_check(guest)
+        guest.start(1)
+
+
 class Full(SnapshotCase):
     """A guest has filled the group and waits for space. Only the removal of its own snapshots can help."""
     STEP = 16
@@ -330,7 +421,7 @@ class Backups(SnapshotCase):
         guest.writes_on()
         self.refused(1, f"virsh blockcommit {guest.name} vda --active --pivot", "not writable")
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
-        self.assertIn(guest.disk, guest.virsh("domblklist", "--inactive"))
+        guest.assert_on_its_volume()
 
     def test_a_backup_cannot_overwrite_a_snapshot(self):
         guest = self.guest(Domain)
@@ -359,7 +450,7 @@ class Backups(SnapshotCase):
         guest.virsh("checkpoint-delete", "kept")
 
     def test_a_guest_that_dies_in_a_backup_starts_on_its_overlay(self):
-        guest = self.guest(Domain)
+        guest = self.guest(Started)
         self.snapshot(guest, "add", "s1")
         path = self.overlay(guest)
         guest.kill()
@@ -398,7 +489,7 @@ class Backups(SnapshotCase):
         wait_until(lambda: self.lv_sizes()[os.path.basename(guest.disk)] > 72 << 20, "the volume grows", PATIENCE, 2)
         self.assertLess(self.lv_sizes()[os.path.basename(guest.disk)], 256 << 20)
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
-        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        guest.assert_on_its_volume()
 
     def test_the_snapshots_of_a_hot_plugged_disk_are_protected(self):
         guest, volume = self.guest(Domain), self.alloc(1, 901, "1G")
@@ -415,7 +506,7 @@ class Backups(SnapshotCase):
         self.restart_storaged()
         wait_until(lambda: len(self.layers(guest)) == 1, "the removal continues", PATIENCE, 2)
         self.wait_settled()
-        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        guest.assert_on_its_volume()
         self.stop_and_check(guest)
 
     def replace_the_merge(self, command, options):
@@ -430,7 +521,7 @@ class Backups(SnapshotCase):
         self.run_on(1, f"kill -CONT {pid}")
         wait_until(lambda: "it was cancelled" in self.run_on(1, "cat /run/command.log"), "the removal fails", PATIENCE, 1)
         self.wait_settled()
-        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        guest.assert_on_its_volume()
         self.stop_and_check(guest)
 
     def test_the_guest_is_not_switched_to_a_copy_that_has_replaced_the_merge(self):
@@ -442,13 +533,13 @@ class Backups(SnapshotCase):
 
     def test_a_change_waits_for_a_backup_that_began_in_its_middle(self):
         guest = self.guest(Domain)
-        self.die_at("snap.unpinning", f"pvesm snapshot add {guest.volume} s1")
+        self.die_at("snap.switched", f"pvesm snapshot add {guest.volume} s1")
         path = self.overlay(guest)
         self.restart_storaged()
-        wait_until(lambda: self.on(1, f"grep 'lacks the overlay {path}' /run/storaged.log")[0] == 0, "the warning", PATIENCE, 1)
+        wait_until(lambda: self.on(1, f"grep 'added the overlay {path}' /run/storaged.log")[0] == 0, "the warning", PATIENCE, 1)
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
         self.wait_settled()
-        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        guest.assert_on_its_volume()
         self.stop_and_check(guest)
 
 

@@ -31,7 +31,7 @@ class Cluster(SnapshotCase):
         guest.n = 2
         self.snapshot(guest, "remove", "s2")
         self.stop_and_check(guest)
-        self.assertEqual(guest.virsh("dumpxml"), stored)
+        guest.assert_definition_returns(stored)
 
     def test_3_the_node_dies(self):
         for point in some(ADDING + MERGING):

@@ -45,10 +45,10 @@ class Kills(SnapshotCase):
         guest = self.guest(Domain)
         stored = guest.virsh("dumpxml", "--inactive")
         self.storaged_dies(guest)
-        self.assertEqual(guest.virsh("dumpxml"), stored)
+        guest.assert_definition_returns(stored)
 
-    def guest_dies(self, kind, *own_points):
-        for point in [*own_points, *some(ADDING), *some(MERGING)]:
+    def guest_dies(self, kind):
+        for point in some(ADDING) + some(MERGING):
             guest = self.guest(kind)
             if point in MERGING:
                 self.snapshot(guest, "add", "s1")
@@ -83,7 +83,7 @@ class Kills(SnapshotCase):
         self.guest_dies(Drive)
 
     def test_guest_of_libvirt_dies_too(self):
-        self.guest_dies(Domain, "snap.unpinning")
+        self.guest_dies(Domain)
 
 
 if __name__ == "__main__":

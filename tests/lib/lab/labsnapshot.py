@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import re
 import struct
 
 from tests.lib.base.harness import seed, wait_until
@@ -21,8 +22,10 @@ def some(points):
 class Drive(Filler):
     """Plain QEMU with -drive. It writes to its first disk until it is ended."""
 
-    def __init__(self, test, volumes):
-        super().__init__(test, volumes[0], 1000, ticks=5)
+    def __init__(self, test, volumes, ticks=5, traces=()):
+        """`traces`: the events of QEMU that go into its log."""
+        super().__init__(test, volumes[0], 1000, ticks=ticks)
+        self.trace_options = [word for event in traces for word in ("-trace", event)]
         self.volumes, self.disks = volumes, ["/dev/" + v.replace(":", "/") for v in volumes]
 
     def describe(self, i, disk):
@@ -30,6 +33,8 @@ class Drive(Filler):
 
     def launch(self, n, more=""):
         disks = " ".join(self.describe(i, disk) for i, disk in enumerate(self.disks))
+        if self.trace_options:
+            more += f" -msg timestamp=on -D /run/{self.name}.trace " + " ".join(self.trace_options)
         self.test.run_on(n, "".join(f"pvesm activate {v}; " for v in self.volumes) +
                          f"qemu-system-x86_64 -M pc -accel tcg,tb-size=16 -m 16 -nodefaults -display none -boot a -name {self.name} {disks}"
                          f" -drive if=floppy,format=raw,readonly=on,file=/share/{self.name}.img"
@@ -81,8 +86,9 @@ class Blockdev(Drive):
 class Domain(Drive):
     DRIVER = ""
 
-    def __init__(self, test, volumes):
-        super().__init__(test, volumes)
+    def __init__(self, test, volumes, **options):
+        super().__init__(test, volumes, **options)
+        arguments = "".join(f"<qemu:arg value='{word}'/>" for word in self.trace_options)
         disks = "".join(f"<disk type='block'><driver type='qcow2' cache='none' {self.DRIVER}/>"
                         f"<source dev='{disk}'/><target dev='vd{letter}'/></disk>"
                         for letter, disk in zip("ab", self.disks))
@@ -90,7 +96,7 @@ class Domain(Drive):
             f"<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>{self.name}</name><memory unit='MiB'>16</memory>"
             f"<os><type arch='x86_64' machine='pc'>hvm</type><boot dev='hd'/></os><features><acpi/></features><devices>{disks}"
             f"<serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>"
-            "<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>")
+            f"<controller type='usb' model='none'/><memballoon model='none'/></devices><qemu:commandline>{arguments}</qemu:commandline></domain>")
         test.run_on(1, f"pvesm activate {self.volume}; qemu-io -c 'write -s /share/{self.name}.img 0 512' {self.disk};"
                        f" virsh define /share/{self.name}.xml")
 
@@ -112,7 +118,19 @@ class Domain(Drive):
         return int(self.virsh("domblkstat", "vda | grep wr_req").split()[-1])
 
     def state(self):
-        return {"running": "running", "paused (I/O error)": "io-error"}.get(self.virsh("domstate", "--reason").replace(" (unpaused)", ""))
+        return {"running": "running", "paused (I/O error)": "io-error"}.get(re.sub(r" \((unpaused|booted)\)", "", self.virsh("domstate", "--reason")))
+
+    def source(self, more=""):
+        """The path of its first disk; with `--inactive`, in the stored definition."""
+        return self.virsh("domblklist", more).partition(" vda ")[2].split()[0]
+
+    def assert_on_its_volume(self):
+        """It runs on the volume's top layer, and libvirt would record an overlay in its definition."""
+        self.test.run_on(self.n, f"test {self.source()} -ef {self.disk}")
+        wait_until(lambda: self.source("--inactive") == self.source(), "the definition follows the guest", PATIENCE, 1)
+
+    def assert_definition_returns(self, stored):
+        wait_until(lambda: self.virsh("dumpxml", "--inactive") == stored, "the stopped guest has its old definition", PATIENCE, 1)
 
     def freeze(self):
         self.virsh("suspend")
@@ -121,6 +139,13 @@ class Domain(Drive):
     def kill(self, waits=True):
         self.test.on(self.n, f"kill -9 $(cat /run/libvirt/qemu/{self.name}.pid)")
         wait_until(lambda: not waits or self.virsh("domstate") == "shut off", f"{self.name} has ended", PATIENCE, 0.2)
+
+
+class Started(Domain):
+    """storaged starts it, and so on links."""
+
+    def launch(self, n, more=""):
+        self.test.run_on(n, f"pvesm guest start {self.name}")
 
 
 class SnapshotCase(ThinCase):

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "base/alloc.h"
 #include "modules/snapshot/layers.h"
 #include "modules/snapshot/merge-pace.h"
 
@@ -40,6 +41,22 @@ static void the_top_counts_as_unused_only_by_links(void **state)
                 strlist_deinit(&l.open);
         }
         assert_int_equal(layers_match(&(Layers) { 0 }), LAYERS_FOREIGN);
+}
+
+static void the_link_that_the_guest_has_open_counts(void **state)
+{
+        Layer top = { "current", "t", xstrdup("T"), "dm-1" };
+        Layers l = make("other");
+
+        (void) state;
+        l.stored.items = &top;
+        l.stored.n = 1;
+        layers_adopt_link(&l, "other", "dm-2");
+        assert_int_equal(layers_match(&l), LAYERS_FOREIGN);
+        layers_adopt_link(&l, "other", "dm-1");
+        assert_int_equal(layers_match(&l), LAYERS_PINNED);
+        free(top.link);
+        strlist_deinit(&l.open);
 }
 
 static void a_child_is_merged_once_the_guest_has_closed_it(void **state)
@@ -83,6 +100,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_top_counts_as_unused_only_by_links),
+                cmocka_unit_test(the_link_that_the_guest_has_open_counts),
                 cmocka_unit_test(a_child_is_merged_once_the_guest_has_closed_it),
                 cmocka_unit_test(a_merge_hurries_only_across_what_it_does_not_read),
         };

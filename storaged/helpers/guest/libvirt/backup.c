@@ -12,6 +12,7 @@
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/host-resources.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
@@ -126,6 +127,7 @@ static int pack_definition(virDomain *domain, xmlDoc *current, char **ret, struc
                         xml_remove(xml_child(disk, "backingStore"));
         text = xml_to_text(doc);
         alloc_check(text);
+        layer_links_to_paths(text);
         return packed_encode(text, strlen(text), ret);
 }
 

@@ -11,6 +11,7 @@
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "wire/image/l2-cache.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/qemu-args.h"
 #include "wire/secret-name.h"
@@ -141,6 +142,9 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
                         strbuf_addf(&name, "%s;", xml_get(host, "name") ?: "");
         }
         TRY(strbuf_error(&name));
+        /* A disk's link stands for its volume, even while a snapshot has just renamed the layer that it leads to. */
+        if (source && name.data && str_eq((const char *) source->parent->name, "disk"))
+                layer_link_to_path(name.data);
         return place_describe(places, name.data ?: "", ret);
 }
 

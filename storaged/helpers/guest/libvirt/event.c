@@ -7,9 +7,9 @@
 #include "base/try.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/libvirt/links.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
-#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -19,27 +19,23 @@ static const char *get_target(const xmlNode *disk)
 }
 
 /*
- * If the disk's source is one of storaged's symbolic links to a single layer, replaces it by the volume's path. Such a
- * link is valid only for the QEMU process that it was made for. Returns 1 if the disk had a link.
+ * Lists the disk's link in answer["links"], so that the hook can create it. A guest that arrives with its memory has
+ * the links of another QEMU process, which are replaced first. Returns whether they were.
  */
-static int replace_link(xmlNode *disk)
+static bool note_link(xmlNode *disk, json_object *args, json_object *answer)
 {
-        for (xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore")) {
-                xmlNode *source = xml_child(layer, "source");
-                const char *group = str_skip(xml_get(source, "dev") ?: "", LAYER_LINKS "/");
-                const char *volume = group ? strchr(group, '@') : NULL;
-                AUTO(freep) char *path = NULL;
+        xmlNode *layer = links_find_layer(disk);
+        const bool is_replaced = layer && json_get_bool(args, "arrives", false);
 
-                if (!volume)
-                        continue;
-                path = xasprintf("/dev/%.*s/%.*s", (int) (volume - group), group, (int) strcspn(volume + 1, "@"),
-                                 volume + 1);
-                if (!xml_set(source, "dev", path))
-                        return -ENOMEM;
-                xml_remove(xml_child(layer, "backingStore"));
-                return 1;
-        }
-        return 0;
+        if (!layer)
+                return false;
+        if (is_replaced)
+                links_restart_layer(layer);
+        if (xml_child(xml_child(layer, "backingStore"), "source"))
+                JSON_SET(answer, J_BOOL01("lists-layers", true));
+        JSON_SET(json_ensure(answer, "links", json_empty_object),
+                 J_STRING(get_target(disk), xml_get(xml_child(layer, "source"), "dev")));
+        return is_replaced;
 }
 
 static bool has_last_layer(const xmlNode *layer)
@@ -55,19 +51,15 @@ static bool has_last_layer(const xmlNode *layer)
  */
 static int rewrite_disk(xmlNode *disk, json_object *args, json_object *answer)
 {
-        int r = replace_link(disk);
+        const bool is_changed = note_link(disk, args, answer);
 
-        if (r < 0)
-                return -ENOMEM;
-        if (r > 0)
-                JSON_SET(answer, J_BOOL01("has-links", true));
         if (json_get(json_get(args, "flatten"), get_target(disk))) {
                 xml_remove(xml_child(disk, "backingStore"));
                 return 1;
         }
         if (has_last_layer(disk))
                 JSON_SET(json_ensure(answer, "closed", json_empty_object), J_BOOL01(get_target(disk), true));
-        return r;
+        return is_changed;
 }
 
 int event_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)

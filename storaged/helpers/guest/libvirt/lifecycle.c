@@ -12,7 +12,9 @@
 #include "base/try.h"
 #include "helpers/guest/libvirt/definition.h"
 #include "helpers/guest/libvirt/history.h"
+#include "helpers/guest/libvirt/links.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 
 #define RESERVE_STEP (16 << 10)
@@ -56,6 +58,11 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
                 return domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
         if (with_xml && !(xml = definition_make_migratable(domain, native)))
                 return domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
+        /* The links are valid only on this node, and a snapshot changes them. */
+        if (with_xml) {
+                layer_links_to_paths(native);
+                layer_links_to_paths(xml);
+        }
         JSON_SET(o, J_STRING("uuid", uuid), J_STRING("xml", xml), J_STRING("native-xml", native),
                  J_BOOL01("active", state != VIR_DOMAIN_SHUTOFF), J_BOOL01("running", state == VIR_DOMAIN_RUNNING),
                  J_BOOL01("persistent", is_persistent), J_BOOL01("autostart", autostart),
@@ -213,6 +220,7 @@ static const struct {
         bool accepts_none;
 } actions[] = {
         { "start", start },
+        { "follow-links", links_follow },
         { "shutdown", shut_down },
         { "kill", destroy, true },
 
@@ -290,6 +298,8 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                         return r;
                 return checkpoints_replace(domain, json_get(args, "checkpoints"), err);
         }
+        if (r >= 0 && str_eq(op, "start"))
+                TRY(links_prepare_start(domain, args, err));
         for (size_t i = 0; i < ELEMENTSOF(actions); i++) {
                 if (!str_eq(actions[i].name, op))
                         continue;

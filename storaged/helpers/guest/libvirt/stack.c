@@ -3,17 +3,15 @@
  * Changes the stack of images below a disk of a libvirt guest.
  *
  * libvirt grants access to images by the paths in its live XML, so those paths must stay valid when LVs are renamed.
- * The guest therefore has to open its layers through stable symbolic links. libvirt has no call that changes a path,
- * but the target of a shallow block copy may name its own backing layers.
+ * A guest that storaged has started has its layers open through links that do (links.h). Any other guest has to reopen
+ * them once. libvirt has no call that changes a path, but the target of a shallow block copy may name its own backing
+ * layers.
  *
  * So the paused guest is first "parked", which means switched to an empty overlay. That overlay is copied to a second
  * overlay, which names the layers by their links. Then the second overlay is committed. No data moves.
  *
- * libvirt also applies each step to the stored definition, if the definition has the same path. To prevent that, the
- * definition meanwhile has DETOUR inserted into its path, which is then a different string for the same disk.
- *
- * When a change ends, the same steps return the guest from the links to the original paths. Otherwise libvirt would not
- * record in the definition the overlays and copies that its users make later.
+ * libvirt also applies each of these steps to the stored definition, if the definition has the same path. To prevent
+ * that, the definition meanwhile has DETOUR inserted into its path, which is then a different string for the same disk.
  */
 #include "helpers/guest/libvirt/stack.h"
 
@@ -29,6 +27,7 @@
 #include "helpers/guest/libvirt/agent.h"
 #include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/block-job.h"
+#include "helpers/guest/libvirt/links.h"
 #include "helpers/guest/place.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
@@ -80,7 +79,7 @@ static bool set_path(xmlNode *layer, const char *path)
 
 static bool is_link(const xmlNode *layer)
 {
-        return str_skip(get_path(layer), LAYER_LINKS "/");
+        return layer_is_link(get_path(layer));
 }
 
 static int read_disk(Stack *s)
@@ -135,7 +134,8 @@ static int op_check(Stack *s)
         if (job.type != 0)
                 return error_set(s->err, -EBUSY, MSG(DISK_HAS_BLOCK_JOB, "its disk %s has a block job: wait for it"),
                                  s->disk);
-        if (xml_child(disk_xml_find(stored, s->disk), "backingStore"))
+        const xmlNode *defined = disk_xml_find(stored, s->disk);
+        if (xml_child(defined, "backingStore") && !is_link(defined))
                 return error_set(s->err, -EBUSY,
                                  MSG(DEFINITION_STILL_LIST_OLD_LAYERS,
                                      "its definition would still list the old layers: remove "
@@ -391,6 +391,7 @@ static int op_push(Stack *s)
         TRY(read_disk(s));
         TRY(fault_point("snap.added"));
         TRY(push(s, json_get(s->args, "disks"), true));
+        (void) links_follow(s->domain, &(struct storaged_error) STORAGED_ERROR_INIT); /* storaged repeats this */
         if (virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
                 return 0;
         TRY(read_disk(s));
@@ -540,7 +541,10 @@ static int park(Stack *s)
 
 static bool is_snapshot(const xmlNode *layer)
 {
-        return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(get_path(layer)), "snap_vm-");
+        AUTO(freep) char *present = is_link(layer) ? place_name_device(get_path(layer)) : NULL;
+
+        /* The name of a link is that which its layer once had. */
+        return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(present ?: get_path(layer)), "snap_vm-");
 }
 
 /*
@@ -695,11 +699,12 @@ static int refuse_foreign_overlay(const Stack *s)
                 return 0;
         LAYER_EACH (layer, s->top)
                 if (is_link(layer))
-                        return error_set(s->err, -EBUSY,
-                                         MSG(DEFINITION_LACKS_OVERLAY,
-                                             "its definition lacks the overlay %s: merge that with `virsh blockcommit "
-                                             "--active --shallow --pivot` before the guest stops"),
-                                         get_path(s->top));
+                        return error_set(
+                                s->err, -EBUSY,
+                                MSG(OTHER_PROGRAM_ADDED_OVERLAY,
+                                    "another program has added the overlay %s: merge that with `virsh blockcommit "
+                                    "--active --shallow --pivot` before the guest stops"),
+                                get_path(s->top));
         return 0;
 }
 
@@ -711,6 +716,12 @@ static int op_tidy(Stack *s)
                 TRY(end_job(s, NULL));
         }
         return unpark(s);
+}
+
+static int op_follow(Stack *s)
+{
+        TRY(read_disk(s));
+        return links_follow(s->domain, s->err);
 }
 
 static int op_flush_all(Stack *s)
@@ -729,6 +740,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 { "thaw", op_thaw },           { "show", op_show },     { "pin", op_pin },
                 { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
                 { "flush-all", op_flush_all }, { "resize", op_resize }, { "thin-copy", op_thin_copy },
+                { "follow", op_follow },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .root = root, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];

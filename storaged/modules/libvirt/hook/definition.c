@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/libvirt/hook/definition.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/volume/volume.h"
+#include "modules/guest-domain/disk-links.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
@@ -15,9 +17,13 @@
 #include "wire/traits.h"
 
 static const JsonField fields[] = {
-        JSON_STRING(Definition, xml, "xml"),           JSON_STRING(Definition, unknown_pool, "unknown-pool"),
-        JSON_STRING(Definition, warning, "warning"),   JSON_TREE(Definition, closed, "closed"),
-        JSON_BOOL(Definition, has_links, "has-links"), { 0 },
+        JSON_STRING(Definition, xml, "xml"),
+        JSON_STRING(Definition, unknown_pool, "unknown-pool"),
+        JSON_STRING(Definition, warning, "warning"),
+        JSON_TREE(Definition, closed, "closed"),
+        JSON_TREE(Definition, links, "links"),
+        JSON_BOOL(Definition, lists_layers, "lists-layers"),
+        { 0 },
 };
 
 void definition_deinit(Definition *d)
@@ -141,7 +147,8 @@ static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition
                   *answer = NULL;
 
         JSON_SET(args, J_STRING("guest", e->name), J_STRING("xml", e->xml),
-                 J_BOOL01("protect", e->operation == HOOK_STARTED));
+                 J_BOOL01("protect", e->operation == HOOK_STARTED),
+                 J_BOOL01("arrives", e->operation == HOOK_MIGRATE || e->operation == HOOK_RESTORE));
         json_set_or_null(args, "flatten", json_object_get(flatten));
         TRY(job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err));
         definition_deinit(ret);
@@ -250,11 +257,10 @@ static bool writes_to_template(Job *j, const DiskRef *disk)
 
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err)
 {
-        if (d->has_links)
-                return error_set(
-                        err, -EINVAL,
-                        "a disk is a link in " LAYER_LINKS
-                        "/, which may be a snapshot by now: give it the path from `pvesm path`, and no <backingStore>");
+        if (d->lists_layers)
+                return error_set(err, -EINVAL,
+                                 "a disk lists the layers below its link in " LAYER_LINKS
+                                 "/, which may be outdated: give it the path from `pvesm path`, and no <backingStore>");
         if (d->unknown_pool)
                 return error_set(err, -ENOENT, "can't tell where its disks are: libvirt has no definition of pool '%s'",
                                  d->unknown_pool);
@@ -278,6 +284,48 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                                          disk->path);
         }
         return old_file_check(j, &d->guest, err);
+}
+
+/*
+ * Returns the uppermost link of a disk, or NULL. The definition may name it, or the header of an overlay. The headers
+ * below it name their backing files within the same set of links.
+ */
+static const char *find_link(const Definition *d, const DiskRef *drive)
+{
+        const char *listed = json_get_string(d->links, drive->slot ?: "");
+
+        for (const DiskRef *n = drive; n && !listed; n = get_layer_below(&d->guest, n))
+                if (layer_is_link(n->path ?: ""))
+                        return n->path;
+        return listed;
+}
+
+static int prepare_link(Job *j, const char *link, struct storaged_error *err)
+{
+        AUTO(disk_ref_deinit) DiskRef volume = { 0 };
+        AUTO(freep) char *path = xstrdup(link);
+
+        layer_link_to_path(path);
+        TRY(job_guest_locate(j, path, &volume, err));
+        TRY(job_guest_choose_volume(j, &volume, err));
+        if (!volume.volid)
+                return error_set(err, -ENOENT,
+                                 MSG(LINK_ON_NO_STORAGE,
+                                     "the link %s stands for %s, which is on no storage of this node: give the disk "
+                                     "that path"),
+                                 link, path);
+        return job_disk_links_prepare(j, volume.volid, layer_skip_detour(link), err);
+}
+
+int job_definition_prepare_links(Job *j, const Definition *d, struct storaged_error *err)
+{
+        GUEST_EACH_DISK_REF (n, &d->guest) {
+                const char *link = disk_ref_is_drive(n) ? find_link(d, n) : NULL;
+
+                if (link)
+                        TRY(prepare_link(j, link, err));
+        }
+        return 0;
 }
 
 /*

@@ -13,7 +13,8 @@ typedef struct Definition {
         char *unknown_pool;  /* a pool that a disk names, and that libvirt does not define; or NULL */
         char *warning;       /* a warning for the hook to log; or NULL */
         json_object *closed; /* the disks whose list of layers is complete, as keys */
-        bool has_links;      /* the definition had links to single layers, which `xml` replaces */
+        json_object *links; /* for each disk that has a link to a layer (wire/image/layer-link.h), that link; or NULL */
+        bool lists_layers;  /* a disk lists layers below its link */
 } Definition;
 
 void definition_deinit(Definition *d);
@@ -24,5 +25,7 @@ void definition_deinit(Definition *d);
 int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err);
 /* Checks the definition before a start. */
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err);
+/* Makes the links in the definition lead to the volumes, which must be active. */
+int job_definition_prepare_links(Job *j, const Definition *d, struct storaged_error *err);
 /* Makes the checks before a start that need the volumes to be active. */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err);

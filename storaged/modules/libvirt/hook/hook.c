@@ -24,6 +24,7 @@
 #include "modules/guest-domain/ceph-login.h"
 #include "modules/guest-domain/copy.h"
 #include "modules/guest-domain/follow.h"
+#include "modules/guest-domain/disk-links.h"
 #include "modules/guest-domain/outdated.h"
 #include "modules/guest-domain/unsaved.h"
 #include "modules/guest/domain/domain.h"
@@ -308,6 +309,7 @@ static int on_stopped(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_release(Job *j, Hook *h, struct storaged_error *err)
 {
+        disk_links_follow_soon(h->core, h->event.name);
         if (str_eq(h->event.reason, "saved"))
                 TRY(on_stopped(j, h, err));
         TRY(try_all(j, h, release, err));
@@ -508,6 +510,7 @@ static int admit_start(Job *j, Hook *h, struct storaged_error *err)
         TRY(activate_or_undo(j, h, err));
         TRY(await_readers(j, h, err));
         TRY(job_definition_check_headers(j, &h->definition, err));
+        TRY(job_definition_prepare_links(j, &h->definition, err));
         if (!h->migration.name && !is_announced(h))
                 return job_copy_take_for_start(j, &copy, err);
         /* A migration brings a new definition along. This node takes the record once the guest runs here. */
