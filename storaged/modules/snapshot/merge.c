@@ -174,8 +174,8 @@ static int pivot(Commit *m)
 }
 
 /*
- * Pauses the guest again if somebody has resumed it during the switch. Its writes have outdated the top layer, so the
- * volume gets a move state, which refuses a start until that layer is replaced.
+ * Pauses the guest again if somebody has resumed it during the switch, which also flushes the merged image. Its writes
+ * have outdated the top layer, so the volume gets a move state, which refuses a start until that layer is gone.
  */
 static int undo_foreign_resume(Commit *m)
 {
@@ -185,10 +185,10 @@ static int undo_foreign_resume(Commit *m)
 
         if (TRY(job_guest_get_state(m->job, &c->control, m->err)) != RUN_RUNNING)
                 return 0;
-        job_log(m->job, "the block job has completed, but somebody has resumed the guest too early");
+        job_log(m->job, "somebody has resumed the guest too early, so it is paused again");
         c->lock = cluster_lock_release(c->lock);
-        TRY(job_announce_in_task(m->job, &(Announce) { ANNOUNCE_MERGING, volid, c->name }, &ignored, m->err));
         TRY(change_pause(m->job, c, m->err));
+        TRY(job_announce_in_task(m->job, &(Announce) { ANNOUNCE_MERGED, volid, c->name }, &ignored, m->err));
         return change_fault("merge.paused-again", m->err);
 }
 

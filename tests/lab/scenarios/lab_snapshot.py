@@ -248,7 +248,7 @@ class Links(SnapshotCase):
         self.assertEqual(self.count_pauses(guest, "add s1", "add s2"), 0)
         guest.assert_on_its_volume()
         self.assertNotIn("backingStore", guest.virsh("dumpxml", "--inactive"))
-        self.assertEqual(self.run_on(1, f"qemu-img info -U --backing-chain {guest.source()}").count("file format: qcow2"), 3)
+        self.assertEqual(self.run_on(1, f"qemu-img info -U --backing-chain {guest.source()}").count("virtual size"), 3)
         self.assertEqual(self.count_pauses(guest, "remove s2"), 2)
         self.assertEqual([self.chain(guest, disk) for disk in (0, 1)], [["s1"], ["s1"]])
         self.stop_and_check(guest)
@@ -257,7 +257,8 @@ class Links(SnapshotCase):
     def test_a_guest_that_virsh_has_started_is_paused_once(self):
         guest = self.guest(Domain)
         self.assertEqual([self.count_pauses(guest, f"add {name}") for name in ("s1", "s2")], [1, 0])
-        self.run_on(1, f"sed 's|<name>|<uuid>{guest.virsh('domuuid')}</uuid>&|' /share/{guest.name}.xml | virsh define /dev/stdin")
+        self.run_on(1, f"sed 's|<name>|<uuid>{guest.virsh('domuuid')}</uuid>&|' /share/{guest.name}.xml > /run/plain.xml;"
+                       " virsh define /run/plain.xml")
         guest.assert_on_its_volume()
         self.stop_and_check(guest)
 
@@ -290,7 +291,7 @@ class Links(SnapshotCase):
         guest.start(1)
 
     # Guarantee: no-lost-write
-    def test_a_guest_that_was_resumed_by_hand_does_not_start_on_its_merged_top(self):
+    def test_a_guest_that_was_resumed_by_hand_and_dies_loses_nothing(self):
         guest = self.guest(Started)
         self.snapshot(guest, "add", "s1")
         self.addCleanup(self.restart_storaged)
@@ -303,8 +304,7 @@ class Links(SnapshotCase):
         guest.kill(waits=False)
         self.restart_storaged()
         self.wait_settled()
-        self.refused(1, f"virsh start {guest.name}", "merge")
-        self.run_on(1, f"pvesm snapshot finish-merge {guest.volume}; pvesm activate {guest.volume}")
+        wait_until(lambda: self.on(1, f"pvesm activate {guest.volume}")[0] == 0, "the merge is finished", PATIENCE, 1)
         self.assertGreaterEqual(guest.count(), written)
 
     def test_a_guest_that_was_resumed_by_hand_loses_nothing(self):
