@@ -48,7 +48,8 @@ const Module guest_domain_module = {
         .state = &state,
         .background_tasks = MODULE_BACKGROUND_TASKS(
                 &rename_background_task, &ceph_login_background_task, &superseded_background_task,
-                &publish_running_background_task, &follow_background_task, &disk_identity_background_task, &disk_links_background_task),
+                &publish_running_background_task, &follow_background_task, &disk_identity_background_task,
+                &disk_links_background_task),
         .problem_checks = problem_checks,
         .hooks = {
                 .check_storage_change = job_ceph_login_check_change,
