@@ -47,11 +47,13 @@ static char *read_attribute(const Core *c, const char *name, const char *attribu
         return text;
 }
 
+/* A kernel without CONFIG_WATCHDOG_SYSFS shows no identity. softdog is then the watchdog that has no hardware. */
 static bool is_softdog(const Core *c, const char *name)
 {
         AUTO(freep) char *identity = read_attribute(c, name, "identity");
+        AUTO(freep) char *virtual = xasprintf("/sys/devices/virtual/watchdog/%s", name);
 
-        return str_eq(identity, SOFTDOG_IDENTITY);
+        return identity ? str_eq(identity, SOFTDOG_IDENTITY) : exists(c, virtual);
 }
 
 /* Asks the kernel whether the driver has registered the watchdog with this name. */
