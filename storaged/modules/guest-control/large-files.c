@@ -6,17 +6,31 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "core/storage/consent.h"
+#include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest-control/module-state.h"
 #include "wire/image/l2-cache.h"
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
-static bool is_large_file(const DiskRef *disk)
+static bool is_written_qcow2_file(const DiskRef *disk)
 {
-        return disk->is_attached && !disk->is_readonly && disk->volid && str_eq(disk->format, "qcow2") &&
-               str_skip(disk->path ?: "", "/") && !str_skip(disk->path, "/dev/") &&
-               l2_cache_get_extra(disk->size, L2_CACHE_ANY_CLUSTER) > 0;
+        const bool is_written = disk->is_attached && !disk->is_readonly;
+        const bool is_file = str_skip(disk->path ?: "", "/") && !str_skip(disk->path, "/dev/");
+
+        return is_written && is_file && disk->volid && str_eq(disk->format, "qcow2");
+}
+
+/* libvirt's XML has no sizes, so the storage is asked. If it does not answer, the next round asks again. */
+static bool is_large(Job *j, const DiskRef *disk)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *volume = NULL;
+
+        if (disk->size == 0 &&
+            job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, disk->volid, json_empty_object(), &volume, &err) < 0)
+                log_debug("can't read the size of '%s' now: %s", disk->volid, err.text);
+        return l2_cache_get_extra(json_get_uint(volume, "size", disk->size), L2_CACHE_ANY_CLUSTER) > 0;
 }
 
 static bool may_tune(Job *j, const DiskRef *disk)
@@ -42,7 +56,7 @@ static json_object *tune_guest(Job *j, const Guest *g, json_object *earlier)
         GUEST_EACH_DISK_REF (disk, g) {
                 char name[L2_CACHE_NAME_SIZE];
 
-                if (!is_large_file(disk) || !may_tune(j, disk))
+                if (!is_written_qcow2_file(disk) || !is_large(j, disk) || !may_tune(j, disk))
                         continue;
                 l2_cache_name_file(disk->path, name);
                 JSON_SET(files, J_UINT(name, json_get_uint(earlier, name, 0)));

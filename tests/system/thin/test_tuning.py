@@ -253,11 +253,12 @@ class Libvirt(TuningCase):
     def call(self, op, **args):
         return call_helper("storaged-libvirt", op, root=self.root, guest={"uuid": self.UUID}, args=args)
 
-    def start(self, disk):
+    def start(self, disk, more=""):
         path = pathlib.Path(self.tmp, "guest.xml")
-        path.write_text(f"""<domain type='qemu'><name>g</name><uuid>{self.UUID}</uuid><memory unit='MiB'>16</memory>
+        path.write_text(f"""<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+            <name>g</name><uuid>{self.UUID}</uuid><memory unit='MiB'>16</memory>
             <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/></os>
-            <devices>{disk}<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>""", "ascii")
+            <devices>{disk}<controller type='usb' model='none'/><memballoon model='none'/></devices>{more}</domain>""", "ascii")
         self.virsh("create", str(path))
 
     def test_a_large_file_gets_whole_tables_by_itself(self):
@@ -272,7 +273,9 @@ class Libvirt(TuningCase):
         volid = self.d.alloc("files", 100, format="qcow2", size="300G")
         path, gibs = self.d.path(volid), iter(range(1, 100))
         run("qemu-io", *(f"-cwrite -q {gib}G 4k" for gib in range(1, 100)), path)
-        self.start(f"<disk type='file'><driver type='qcow2'/><source file='{path}'/><target dev='vda'/></disk>")
+        # A storaged with --root sees only the QEMU processes that name that root.
+        own = f"<qemu:commandline><qemu:env name='STORAGED_ROOT' value='{self.root}'/></qemu:commandline>"
+        self.start(f"<disk type='file'><driver type='qcow2'/><source file='{path}'/><target dev='vda'/></disk>", own)
         pid = int(pathlib.Path(self.libvirtd.top, "run/libvirt/qemu/g.pid").read_text("ascii"))
         self.assertLess(loaded(), 32 << 10)
         self.d.pvesm("activate", volid)
