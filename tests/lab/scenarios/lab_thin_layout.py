@@ -13,7 +13,8 @@ from tests.lib.lab.labthin import MIB, PATIENCE, Filler, ThinCase
 
 class Layout(ThinCase):
     KIND = "tl"
-    UP = ("--nodes", "2", "--luns", "2", "--size", "2048", "--lock", "none", "--cluster", "--storaged")
+    # QEMU's mirror of 4 TiB caches all tables of its target, which take 256 MiB.
+    UP = ("--nodes", "2", "--luns", "2", "--size", "2048", "--lock", "none", "--memory", "768M", "--cluster", "--storaged")
 
     def clusters(self, volume):
         """The cluster size in KiB of each layer, from the top down."""
