@@ -37,13 +37,13 @@ static int read_number(DIR *d, const char **ret)
         return 1;
 }
 
-/* Reads the beginning of a file; "" if that fails. */
-static void read_head(const char *path, char *text, size_t size)
+int procfs_read_head(const char *path, char *text, size_t size)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-        ssize_t n = fd < 0 ? 0 : read(fd, text, size - 1);
+        const ssize_t n = fd < 0 ? -1 : read(fd, text, size - 1);
 
         text[n > 0 ? n : 0] = '\0';
+        return n < 0 ? -errno : 0;
 }
 
 static int compare_pids(const void *a, const void *b)
@@ -58,7 +58,7 @@ static size_t list_kernel_threads(pid_t ret[static KERNEL_THREADS_MAX])
         char text[sizeof("2 (kthreadd) S 0 ")];
         size_t n = 0;
 
-        read_head("/proc/2/stat", text, sizeof(text));
+        (void) procfs_read_head("/proc/2/stat", text, sizeof(text));
         if (strcmp(text, "2 (kthreadd) S 0 ") == 0)
                 children = fopen("/proc/2/task/2/children", "re");
         while (children && n < KERNEL_THREADS_MAX && fscanf(children, "%15s", text) == 1)
@@ -145,7 +145,7 @@ uint64_t open_file_get_inode(const OpenFile *f)
         const char *line;
 
         (void) snprintf(path, sizeof(path), "/proc/%d/fdinfo%s", f->pid, strrchr(f->link, '/'));
-        read_head(path, text, sizeof(text));
+        (void) procfs_read_head(path, text, sizeof(text));
         line = strstr(text, key);
         return line ? strtoull(line + strlen(key), NULL, 10) : 0;
 }

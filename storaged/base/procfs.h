@@ -16,6 +16,9 @@ typedef struct OpenFile {
 
 typedef int open_file_fn(void *userdata, const OpenFile *f);
 
+/* Reads the beginning of a file in /proc or /sys, with three system calls. `text` is "" after a failure. */
+int procfs_read_head(const char *path, char *text, size_t size);
+
 /* Calls `fn` for each process. The kernel's own threads and helpers may be left out. */
 int procfs_each_process(int (*fn)(void *userdata, pid_t pid), void *userdata);
 /* Calls `fn` for each open file of the process, except sockets and pipes. A process that has ended has no files. */

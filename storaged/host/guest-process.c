@@ -24,6 +24,7 @@
 #define FILE_MAX (16u << 20)
 #define STAT_THREADS 17 /* an index into the fields of /proc/PID/stat, counted from the state field */
 #define STAT_START 19
+#define STAT_SIZE 1024 /* enough for the fields up to STAT_START */
 
 static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
 {
@@ -35,22 +36,42 @@ static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
         return r == -ENOENT ? -ESRCH : r;
 }
 
+/* Returns the text of /proc/PID/stat from that field on, or NULL. */
+static const char *find_stat_field(const char *stat, unsigned index)
+{
+        const char *at = strrchr(stat, ')');
+
+        for (unsigned i = 0; at && i <= index; i++)
+                at = strchr(at + 1, ' ');
+        return at ? at + 1 : NULL;
+}
+
+static int read_start(pid_t pid, const char *boot, char **ret)
+{
+        char path[32], stat[STAT_SIZE];
+        const char *start;
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+        r = procfs_read_head(path, stat, sizeof(stat));
+        if (r < 0)
+                return r == -ENOENT ? -ESRCH : r;
+        start = find_stat_field(stat, STAT_START);
+        if (!start)
+                return -EBADMSG;
+        /* A zombie has ended only if it has no other threads, because those may still be writing. */
+        if (strchr("ZX", *find_stat_field(stat, 0)) && atoi(find_stat_field(stat, STAT_THREADS)) <= 1)
+                return -ESRCH;
+        *ret = xasprintf("%.36s/%.*s", boot, (int) strcspn(start, " "), start);
+        return 0;
+}
+
 int guest_process_get_start(pid_t pid, char **ret)
 {
-        AUTO(strlist_deinit) StrList fields = STRLIST_INIT;
-        AUTO(freep) char *stat = NULL;
         char boot[BOOT_ID_SIZE];
 
         TRY(boot_id_read(boot));
-        TRY(read_proc(pid, "stat", &stat, NULL));
-        TRY(strlist_split(&fields, strrchr(stat, ')') ?: "", ") "));
-        if (fields.n <= STAT_START)
-                return -EBADMSG;
-        /* A zombie has ended only if it has no other threads, because those may still be writing. */
-        if (strchr("ZX", fields.items[0][0]) && atoi(fields.items[STAT_THREADS]) <= 1)
-                return -ESRCH;
-        *ret = xasprintf("%.36s/%s", boot, fields.items[STAT_START]);
-        return 0;
+        return read_start(pid, boot, ret);
 }
 
 uint64_t guest_process_get_written(pid_t pid)
@@ -173,43 +194,48 @@ static bool belongs_to(pid_t pid, json_object *args, const char *root)
         return false;
 }
 
-static int read_qemu(pid_t pid, char **ret_start, json_object **ret_args)
+static int read_qemu(pid_t pid, const char *boot, char **ret_start, json_object **ret_args)
 {
         AUTO(freep) char *cmdline = NULL;
         size_t len = 0;
 
-        TRY(guest_process_get_start(pid, ret_start));
+        TRY(read_start(pid, boot, ret_start));
         TRY(read_proc(pid, "cmdline", &cmdline, &len));
         return qemu_args_parse(cmdline, len, ret_args);
-}
-
-static int add_process(pid_t pid, const char *root, json_object *rows)
-{
-        AUTO(freep) char *start = NULL;
-        AUTO_JSON *row = NULL;
-        int r = read_qemu(pid, &start, &row);
-
-        if (r < 0)
-                return r == -ESRCH ? 0 : r;
-        if (!belongs_to(pid, row, root))
-                return 0;
-        JSON_SET(row, J_INT("pid", pid), J_STRING("started", start));
-        json_array_append(rows, TAKE(row));
-        return 0;
 }
 
 typedef struct Listing {
         const char *root;
         json_object *rows; /* the result; if NULL, the first QEMU ends the walk */
+        char boot[BOOT_ID_SIZE];
 } Listing;
+
+static int add_process(pid_t pid, const Listing *l)
+{
+        AUTO(freep) char *start = NULL;
+        AUTO_JSON *row = NULL;
+        int r = read_qemu(pid, l->boot, &start, &row);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        if (!belongs_to(pid, row, l->root))
+                return 0;
+        JSON_SET(row, J_INT("pid", pid), J_STRING("started", start));
+        json_array_append(l->rows, TAKE(row));
+        return 0;
+}
 
 static int add_if_qemu(void *listing, pid_t pid)
 {
-        const Listing *l = listing;
+        Listing *l = listing;
 
         if (!guest_process_is_qemu(pid))
                 return 0;
-        return l->rows ? add_process(pid, l->root, l->rows) : 1;
+        if (!l->rows)
+                return 1;
+        if (!l->boot[0])
+                TRY(boot_id_read(l->boot));
+        return add_process(pid, l);
 }
 
 int guest_process_list_qemu(const char *root, json_object *rows)

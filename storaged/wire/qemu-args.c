@@ -6,9 +6,24 @@
 #include "wire/qemu-args.h"
 
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
+
+/* Appends the first item of a list, and returns the rest of the list. */
+static const char *add_item(StrBuf *item, const char *text)
+{
+        for (;;) {
+                const char *end = strchrnul(text, ',');
+                const bool is_doubled = end[0] == ',' && end[1] == ',';
+
+                strbuf_add(item, text, (size_t) (end - text) + is_doubled);
+                if (!is_doubled)
+                        return end + (end[0] == ',');
+                text = end + 2;
+        }
+}
 
 static int parse_list(const char *text, const char *implied, json_object *ret)
 {
@@ -18,9 +33,7 @@ static int parse_list(const char *text, const char *implied, json_object *ret)
                 AUTO(strbuf_deinit) StrBuf item = STRBUF_INIT;
                 char *value;
 
-                for (; *text && (*text != ',' || text[1] == ','); text += *text == ',' ? 2 : 1)
-                        strbuf_addc(&item, *text);
-                text += *text == ',';
+                text = add_item(&item, text);
                 r = strbuf_error(&item);
                 if (r < 0 || item.len == 0)
                         continue;
@@ -197,6 +210,18 @@ static int add_cache(const char *option, const char *value, json_object *files, 
 
 /* --- parsing the whole command line */
 
+/* Whether add_option() or add_cache() looks at the option. Most of a command line consists of others. */
+static bool is_wanted(const char *option)
+{
+        static const char *const wanted[] = { "name",    "uuid", "pidfile",    "drive", "blockdev", "set",
+                                              "chardev", "qmp",  "qmp-pretty", "mon",   "object" };
+
+        for (size_t i = 0; i < ELEMENTSOF(wanted); i++)
+                if (str_eq(option, wanted[i]))
+                        return true;
+        return false;
+}
+
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT, monitors = STRLIST_INIT;
@@ -212,7 +237,7 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 
                 if (!option)
                         option = str_skip(words.items[i], "-");
-                if (!option)
+                if (!is_wanted(option))
                         continue;
                 TRY(add_option(option, words.items[i + 1], sockets, &monitors, args));
                 TRY(add_cache(option, words.items[i + 1], files, args));

@@ -258,6 +258,38 @@ class ProxmoxGuests(Guests, ClusterfsTest):  # type: ignore[misc]
         self.measure(f"top for {WATCH_S} s", self.watch_top, LONG_TURNS)
 
 
+class OneDisk(ProxmoxGuests):
+    """The commands that change one disk among the running guests. BASELINE in the environment names another build to compare with."""
+
+    def measure_commands(self, build: str) -> dict[str, list[float]]:
+        volume, moved = "shared:900/vm-900-disk-0.qcow2", "other:900/vm-900-disk-0.qcow2"
+        commands = {"resize": ("resize", volume, "8M"), "snapshot add": ("snapshot", "add", volume, "first"),
+                    "move": ("move", volume, "other", "--delete", "1"), "free": ("free", moved)}
+        costs: dict[str, list[float]] = {name: [] for name in commands}
+        self.node.start(build=build, env={"STORAGED_FAULTS": "resume.look=error:5"})  # leaves out the scan for paused guests
+        self.settle()
+        for _ in range(LONG_TURNS):
+            self.node.d.alloc("shared", 900, size="4096", format="qcow2")
+            for name, words in commands.items():
+                before = self.read_cpu_ms()
+                self.node.d.pvesm(*words, timeout=PATIENCE_S)
+                costs[name].append(self.read_cpu_ms() - before)
+        self.node.d.stop(PATIENCE_S)
+        return costs
+
+    def test_growth(self) -> None:
+        (self.pve / "storage.cfg").write_text(self.storages, "ascii")
+        self.vmids = range(1000, 1000 + MANY)
+        self.add_guests(self.vmids)
+        costs = self.measure_commands(BUILD)
+        baseline = self.measure_commands(os.environ["BASELINE"]) if "BASELINE" in os.environ else None
+        for name, values in costs.items():
+            record(f"{name} of one disk, {MANY} guests", "CPU ms", values)
+            if baseline:
+                record("  the baseline", "CPU ms", baseline[name])
+                record(f"  {name}, relative to the baseline", "", [a / b for a, b in zip(sorted(values), sorted(baseline[name]))], 0.5)
+
+
 @unittest.skipUnless(has_libvirt(), "needs root and libvirtd")
 class LibvirtGuests(Guests, ClusterfsTest):  # type: ignore[misc]
     """Each guest is defined in a real libvirtd, and is stopped. It has an image, and the manifest of a recent backup."""

@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/mounts.h"
+#include "base/procfs.h"
 #include "base/try.h"
 #include "helpers/guest/lookup.h"
 #include "wire/image/layer-link.h"
@@ -26,14 +27,51 @@
 
 #define MOUNT_TABLE_MAX (16u << 20)
 
+/* A row of `places`. Each open file of each guest is compared with each row, so its JSON is read only once. */
+typedef struct Place {
+        const char *storage, *dir, *prefix; /* borrowed from the row; `prefix` may be NULL */
+        json_object *hints;
+        bool is_flat, is_strict, is_remote, is_whole;
+        char *real; /* `dir` with links resolved; NULL until it is needed */
+        bool is_case_known, may_ignore_case;
+} Place;
+
+static void place_free(json_object *row, void *data)
+{
+        Place *place = data;
+
+        (void) row;
+        free(place->real);
+        free(place);
+}
+
+/* The result belongs to the row. */
+static Place *get_place(json_object *places, size_t index)
+{
+        json_object *row = json_get_row(places, index);
+        Place *place = json_object_get_userdata(row);
+
+        if (place)
+                return place;
+        place = xcalloc(1, sizeof(*place));
+        *place = (Place) { .storage = json_get_string(row, "storage") ?: "",
+                           .dir = json_get_string(row, "dir") ?: "",
+                           .prefix = json_get_string(row, "prefix"),
+                           .hints = json_get(row, "hints"),
+                           .is_flat = json_get_bool(row, "flat", false),
+                           .is_strict = json_get_bool(row, "strict", false),
+                           .is_remote = json_get_bool(row, "remote", false),
+                           .is_whole = json_get_bool(row, "whole", false) };
+        json_object_set_userdata(row, place, place_free);
+        return place;
+}
+
 static char *read_attribute(dev_t device, const char *name)
 {
-        char path[96], *text = NULL;
+        char path[96], text[4096];
 
         (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
-        if (fs_read_file(path, 4096, &text, NULL) >= 0)
-                text[strcspn(text, "\n")] = '\0';
-        return text;
+        return procfs_read_head(path, text, sizeof(text)) < 0 ? NULL : xstrndup(text, strcspn(text, "\n"));
 }
 
 static void add_logical_volume(StrBuf *b, const char *map)
@@ -44,19 +82,26 @@ static void add_logical_volume(StrBuf *b, const char *map)
                 strbuf_addc(b, p[0] == '-' && p[1] != '-' ? '/' : *p);
 }
 
+static char *name_rbd_device(dev_t device)
+{
+        AUTO(freep) char *pool = read_attribute(device, "device/pool"), *image = read_attribute(device, "device/name");
+        AUTO(freep) char *space = read_attribute(device, "device/pool_ns");
+
+        if (!pool || !image)
+                return NULL;
+        return xasprintf("rbd:%s/%s%s%s", pool, space ?: "", space && space[0] ? "/" : "", image);
+}
+
 /* Returns the device's name as /dev/VG/LV or rbd:POOL/IMAGE, or NULL for other devices. */
 static char *name_device(dev_t device)
 {
-        AUTO(freep) char *map = read_attribute(device, "dm/name"), *uuid = read_attribute(device, "dm/uuid");
-        AUTO(freep) char *pool = read_attribute(device, "device/pool"), *image = read_attribute(device, "device/name");
-        AUTO(freep) char *space = read_attribute(device, "device/pool_ns");
+        AUTO(freep) char *uuid = read_attribute(device, "dm/uuid"), *map = NULL;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (pool && image) {
-                strbuf_addf(&b, "rbd:%s/%s%s%s", pool, space ?: "", space && space[0] ? "/" : "", image);
-        } else if (map && uuid && str_skip(uuid, "LVM-")) {
+        if (!uuid)
+                return name_rbd_device(device);
+        if (str_skip(uuid, "LVM-") && (map = read_attribute(device, "dm/name")))
                 add_logical_volume(&b, map);
-        }
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
@@ -101,16 +146,16 @@ static int lookup_dir(const char *dir, Lookup *ret)
 }
 
 /* Returns the storage's directory with links resolved. The result is cached in `place`. */
-static const char *get_real_dir(json_object *place)
+static const char *get_real_dir(Place *place)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
-        const char *dir = json_get_string(place, "dir") ?: "";
+        const char *dir = place->dir;
 
-        if (dir[0] != '/' || json_get_bool(place, "remote", false))
+        if (dir[0] != '/' || place->is_remote)
                 return NULL;
-        if (!json_get(place, "real"))
-                JSON_SET(place, J_STRING("real", lookup_dir(dir, &found) < 0 ? dir : found.real));
-        return json_get_string(place, "real");
+        if (!place->real)
+                place->real = xstrdup(lookup_dir(dir, &found) < 0 ? dir : found.real);
+        return place->real;
 }
 
 /* The kernel's WWID of a whole SCSI or NVMe disk, or of the paths of a multipath map; or NULL. */
@@ -191,11 +236,11 @@ static int find_links(json_object *places, dev_t device, StrList *ret)
         AUTO(freep) char *wwid = read_wwid(device);
 
         for (size_t i = 0; i < json_count_rows(places); i++) {
-                json_object *place = json_get_row(places, i);
-                const char *dir = json_get_string(place, "dir");
+                Place *place = get_place(places, i);
+                const char *dir = place->dir;
                 AUTO(freep) char *path = NULL;
 
-                if (!json_get_bool(place, "flat", false) || (!path_is_device(dir) && !(dir = get_real_dir(place))))
+                if (!place->is_flat || (!path_is_device(dir) && !(dir = get_real_dir(place))))
                         continue;
                 path = find_entry(dir, device, NULL);
                 if (!path && wwid)
@@ -246,6 +291,17 @@ static int resolve_iscsi(json_object *places, const char *name, StrList *ret)
         return find_lun_links(places, target, str_skip(strchrnul(rest, '/'), "/") ?: "0", ret);
 }
 
+/* Appends the names by which storages may know the block device. */
+static int resolve_device(json_object *places, dev_t device, StrList *ret)
+{
+        AUTO(freep) char *name = name_device(device);
+
+        if (!name)
+                return find_links(places, device, ret);
+        strlist_append(ret, name);
+        return 0;
+}
+
 /* Appends the names by which storages may know the path. Only a device can have several names. */
 static int resolve(json_object *places, const char *path, StrList *ret)
 {
@@ -262,33 +318,28 @@ static int resolve(json_object *places, const char *path, StrList *ret)
                 strlist_append(ret, found.real);
                 return 0;
         }
-        name = name_device(found.st.st_rdev);
-        if (name) {
-                strlist_append(ret, name);
-                return 0;
-        }
-        return find_links(places, found.st.st_rdev, ret);
+        return resolve_device(places, found.st.st_rdev, ret);
 }
 
-static bool is_for_loose_files(json_object *place)
+static bool is_for_loose_files(Place *place)
 {
-        return str_eq(json_get_string(place, "prefix"), VOLNAME_LOOSE);
+        return str_eq(place->prefix, VOLNAME_LOOSE);
 }
 
 /*
  * Returns whether `rest`, a path relative to the storage's directory, is the name of a volume that can have a lease, or
  * of a part of such a volume.
  */
-static bool fits_layout(json_object *place, const char *rest)
+static bool fits_layout(Place *place, const char *rest)
 {
-        const bool is_of_guest = !json_get(place, "prefix") && isdigit((unsigned char) rest[0]);
+        const bool is_of_guest = !place->prefix && isdigit((unsigned char) rest[0]);
         AUTO(freep) char *volname = NULL;
         struct storaged_volname parsed;
 
         if (is_of_guest && (strstr(rest, "/snap-") || strstr(rest, ".subvol/")))
                 return true;
-        volname = xasprintf("%s%s", json_get_string(place, "prefix") ?: "", rest);
-        return (json_get(place, "prefix") || is_of_guest) &&
+        volname = xasprintf("%s%s", place->prefix ?: "", rest);
+        return (place->prefix || is_of_guest) &&
                volname_parse_leased(STORAGED_NAMING_FILE, volname, &parsed, NULL) >= 0;
 }
 
@@ -296,23 +347,23 @@ static bool fits_layout(json_object *place, const char *rest)
  * Returns the path relative to the directory of the storage that `place` describes, or NULL if the path is not on that
  * storage.
  */
-static const char *match(json_object *place, const char *path, bool is_resolved)
+static const char *match(Place *place, const char *path, bool is_resolved)
 {
-        const char *dir = json_get_string(place, "dir") ?: "", *rest;
+        const char *dir = place->dir, *rest;
         /*
          * A "flat" storage has no subdirectories. For example, a pool does not include the volumes in its namespaces.
          */
-        bool is_flat = json_get_bool(place, "flat", false);
+        bool is_flat = place->is_flat;
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = skip_dir(path, real ?: dir);
-        if (json_get_bool(place, "whole", false))
+        if (place->is_whole)
                 return rest || str_eq(path, real ?: dir) ? "any" : NULL;
         if (!rest || (strstr(rest - 1, "/.") && !is_for_loose_files(place)))
                 return NULL;
         if (strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
                 return NULL;
-        if (json_get_bool(place, "strict", false) && !fits_layout(place, rest))
+        if (place->is_strict && !fits_layout(place, rest))
                 return NULL;
         return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }
@@ -321,21 +372,20 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
  * Whether the directory's file system may be case-insensitive. The mount table is read, so that no storage is accessed.
  * The result is cached in `place`.
  */
-static bool may_ignore_case(json_object *place, const char *dir)
+static bool may_ignore_case(Place *place, const char *dir)
 {
         static const char *const types[] = { "cifs", "smb3", "exfat", "vfat", "ntfs3", "fuseblk", "fuse" };
         AUTO(freep) char *table = NULL;
-        bool is_listed = false;
         Mount mount;
 
-        if (json_get(place, "caseless"))
-                return json_get_bool(place, "caseless", false);
+        if (place->is_case_known)
+                return place->may_ignore_case;
         if (fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) >= 0 &&
             mounts_text_find(table, dir, &mount) > 0)
                 for (size_t i = 0; i < ELEMENTSOF(types); i++)
-                        is_listed |= str_eq(mount.type, types[i]);
-        JSON_SET(place, J_BOOL01("caseless", is_listed));
-        return is_listed;
+                        place->may_ignore_case |= str_eq(mount.type, types[i]);
+        place->is_case_known = true;
+        return place->may_ignore_case;
 }
 
 /* Whether the name has the form VMID/vm-VMID-disk-N.FORMAT, which is in lower case on every storage. */
@@ -348,10 +398,10 @@ static bool is_generated_name(const char *rest)
 }
 
 /* Returns the path in the storage's own letter case, or NULL. A guest may use any case that the file system accepts. */
-static char *respell(json_object *place, const char *path)
+static char *respell(Place *place, const char *path)
 {
         AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
-        const char *dir = json_get_string(place, "dir") ?: "";
+        const char *dir = place->dir;
         size_t n = strlen(dir);
         const bool is_below_dir =
                 dir[0] == '/' && !path_is_device(dir) && strncasecmp(path, dir, n) == 0 && path[n] == '/';
@@ -364,12 +414,10 @@ static char *respell(json_object *place, const char *path)
         return TAKE(file.real);
 }
 
-static bool is_hinted(json_object *place, const char *name)
+static bool is_hinted(Place *place, const char *name)
 {
-        json_object *hints = json_get(place, "hints");
-
-        for (size_t i = 0; i < json_count_rows(hints); i++) {
-                const char *hint = json_object_get_string(json_get_row(hints, i));
+        for (size_t i = 0; i < json_count_rows(place->hints); i++) {
+                const char *hint = json_object_get_string(json_get_row(place->hints, i));
 
                 for (const char *at = name; (at = strstr(at, hint)); at++)
                         if (strchr("\\\":;]", at[strlen(hint)]))
@@ -396,15 +444,14 @@ static int collect(json_object *places, const char *name, const char *path, bool
 
         for (int pass = 0; pass < 2 && n == 0; pass++)
                 for (size_t i = 0; i < json_count_rows(places); i++) {
-                        json_object *place = json_get_row(places, i);
+                        Place *place = get_place(places, i);
                         bool is_candidate = !is_for_loose_files(place) && (pass > 0 || is_hinted(place, name));
                         AUTO(freep) char *volid = NULL, *listed = is_candidate ? respell(place, path) : NULL;
                         const char *rest = is_candidate ? match(place, listed ?: path, is_resolved) : NULL;
 
                         if (!rest)
                                 continue;
-                        volid = xasprintf("%s:%s%.*s", json_get_string(place, "storage"),
-                                          json_get_string(place, "prefix") ?: "", length_of_name(rest), rest);
+                        volid = xasprintf("%s:%s%.*s", place->storage, place->prefix ?: "", length_of_name(rest), rest);
                         if (json_push_unique(volids, volid) < 0)
                                 return -ENOMEM;
                         n++;
@@ -440,7 +487,8 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
 {
         int n = 0;
 
-        JSON_EACH (place, places) {
+        for (size_t i = 0; i < json_count_rows(places); i++) {
+                Place *place = get_place(places, i);
                 AUTO(freep) char *volid = NULL, *listed = NULL;
                 const char *rest;
 
@@ -450,9 +498,9 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
                 rest = match(place, listed ?: path, false);
                 if (!rest)
                         rest = match(place, path, true);
-                if (!rest || (may_touch && is_foreign(json_get_string(place, "dir"), path)))
+                if (!rest || (may_touch && is_foreign(place->dir, path)))
                         continue;
-                volid = xasprintf("%s:" VOLNAME_LOOSE "%s", json_get_string(place, "storage"), rest);
+                volid = xasprintf("%s:" VOLNAME_LOOSE "%s", place->storage, rest);
                 if (json_push_unique(volids, volid) < 0)
                         return -ENOMEM;
                 n++;
@@ -482,8 +530,8 @@ static int collect_by_mounts(json_object *places, const char *real, json_object 
  */
 static bool has_whole_place(json_object *places)
 {
-        JSON_EACH (place, places)
-                if (json_get_bool(place, "whole", false))
+        for (size_t i = 0; i < json_count_rows(places); i++)
+                if (get_place(places, i)->is_whole)
                         return true;
         return false;
 }
@@ -517,8 +565,30 @@ int place_find(json_object *places, const char *name, json_object *volids)
         return 0;
 }
 
+/* Whether the path is an entry of /dev itself. No storage is mounted there, so its lookup can't hang. */
+static bool is_device_node(const char *path)
+{
+        return str_skip(path, "/dev/") && !strchr(path + strlen("/dev/"), '/');
+}
+
+/* Like place_find() for an open block device, without the thread that guards a lookup. */
+static int find_open_device(json_object *places, const char *path, dev_t device, json_object *volids)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (TRY(collect(places, path, path, false, volids)) == 0)
+                TRY(resolve_device(places, device, &names));
+        VEC_EACH (name, &names)
+                TRY(collect(places, path, *name, true, volids));
+        return 0;
+}
+
 int place_find_open(json_object *places, const char *path, bool is_of_guest, json_object *volids)
 {
+        struct stat st;
+
+        if (is_device_node(path) && lstat(path, &st) == 0 && S_ISBLK(st.st_mode))
+                return find_open_device(places, path, st.st_rdev, volids);
         if (str_skip(path, "/dev/"))
                 return place_find(places, path, volids);
         if (TRY(collect_either(places, path, volids)) == 0 && is_of_guest)
@@ -530,13 +600,13 @@ int place_name(json_object *places, const char *volid, char **ret)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         const char *volname = strchr(volid, ':'), *rest = NULL, *dir;
-        json_object *found = NULL, *hints;
+        const Place *found = NULL;
 
         for (size_t i = 0; volname && i < json_count_rows(places); i++) {
-                json_object *place = json_get_row(places, i);
-                const char *prefix = json_get_string(place, "prefix");
+                Place *place = get_place(places, i);
+                const char *prefix = place->prefix;
 
-                if (str_skip(volid, json_get_string(place, "storage") ?: "") != volname ||
+                if (str_skip(volid, place->storage) != volname ||
                     (prefix ? !str_skip(volname + 1, prefix) : found != NULL))
                         continue;
                 found = place;
@@ -544,14 +614,13 @@ int place_name(json_object *places, const char *volid, char **ret)
         }
         if (!found)
                 return -ENOENT;
-        dir = json_get_string(found, "dir") ?: "";
+        dir = found->dir;
         if (has_wildcard(dir))
                 strbuf_addf(&b, "%.*s%s", (int) strlen(dir) - 1, dir, rest);
         else
                 strbuf_addf(&b, "%s/%s", dir, rest);
-        hints = json_get(found, "hints");
-        for (size_t i = 0; i < json_count_rows(hints); i++)
-                strbuf_addf(&b, "%s%s;", i == 0 ? ":mon_host=" : "", json_object_get_string(json_get_row(hints, i)));
+        JSON_EACH (hint, found->hints)
+                strbuf_addf(&b, "%s%s;", hint_i == 0 ? ":mon_host=" : "", json_object_get_string(hint));
         *ret = strbuf_take(&b);
         return *ret ? 0 : -ENOMEM;
 }
@@ -600,13 +669,13 @@ static bool is_same_entry(const char *own, const char *other)
  * Returns the volume id that the file would have on the storage `place`. An image's id includes its folder, unless the
  * storage has a flat layout.
  */
-static void guess_id(json_object *place, const char *path, char **ret)
+static void guess_id(Place *place, const char *path, char **ret)
 {
-        const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
+        const char *prefix = place->prefix, *name = strrchr(path, '/');
 
-        if (!prefix && !json_get_bool(place, "flat", false) && name > path)
+        if (!prefix && !place->is_flat && name > path)
                 name = memrchr(path, '/', (size_t) (name - path));
-        *ret = xasprintf("%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
+        *ret = xasprintf("%s:%s%s", place->storage, prefix ?: "", name + 1);
 }
 
 static int add_if_same(json_object *places, const char *volid, const char *path, json_object *row)
@@ -638,10 +707,10 @@ static int add_if_subject(json_object *places, const char *subject, const char *
         if (strchr(subject, ':'))
                 return add_if_part_of(places, subject, path, row);
         for (size_t i = 0; i < json_count_rows(places); i++) {
-                json_object *place = json_get_row(places, i);
+                Place *place = get_place(places, i);
                 AUTO(freep) char *volid = NULL;
 
-                if (str_eq(json_get_string(place, "storage"), subject)) {
+                if (str_eq(place->storage, subject)) {
                         guess_id(place, path, &volid);
                         TRY(add_if_same(places, volid, path, row));
                 }

@@ -42,13 +42,13 @@ def disks(vmid):
 
 
 class GuestNode(FsNode):
-    def start(self, *args, env=None, wrapper=("unshare", "-m"), deadline=120):
+    def start(self, *args, env=None, wrapper=("unshare", "-m"), deadline=120, build=None):
         """With mounts of its own, so that one of them can die here alone."""
         qm = pathlib.Path(self.root, "usr/sbin/qm")
         qm.parent.mkdir(parents=True, exist_ok=True)
         qm.write_text("#!/bin/sh\nexit 1\n", encoding="ascii")
         qm.chmod(0o755)
-        return super().start(*args, env=env, wrapper=wrapper, deadline=deadline)
+        return super().start(*args, env=env, wrapper=wrapper, deadline=deadline, build=build)
 
     def change(self, verb, volume, **params):
         return self.d.post(self.d.at("sh", "/" + verb), volume=volume, sync=1, **params)
