@@ -34,7 +34,8 @@ static int find_guest(Job *j, const char *name, bool is_local, Inventory *guests
                       struct storaged_error *err)
 {
         if (is_local)
-                TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, guests, err));
+                TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name, .is_one_domain = true },
+                                       guests, err));
         else
                 TRY(job_inventory_of_online_nodes(j, name, guests, err));
         *ret = inventory_find_named(guests, name);

@@ -376,6 +376,15 @@ static int add_silent_nodes(Job *j, Asking *a, Inventory *v, struct storaged_err
         return r;
 }
 
+/* A node of 0.6.0 would refuse the parameter. */
+static bool do_all_know_only_named(const Core *c)
+{
+        MEMBER_EACH (m, c->members)
+                if (m->is_online && !m->is_local && release_is_before(c, m->name, "0.7.0"))
+                        return false;
+        return true;
+}
+
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(asking_deinit) Asking a = { .query = q };
@@ -391,6 +400,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 everywhere_add_param(&path, "volume", q->volid);
         if (q->name)
                 everywhere_add_param(&path, "name", q->name);
+        if (q->is_one_domain && do_all_know_only_named(c))
+                strbuf_adds(&path, "&only-named=1");
         if (strbuf_error(&path) < 0)
                 return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
         choose_nodes(c, &a);
@@ -418,7 +429,7 @@ int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, stru
 {
         AUTO(inventory_deinit) Inventory all = { 0 };
 
-        TRY(job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name }, &all, err));
+        TRY(job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name, .is_one_domain = true }, &all, err));
         INVENTORY_EACH (g, &all)
                 if (!g->is_unasked && inventory_add(ret, g) < 0)
                         return error_oom(err);

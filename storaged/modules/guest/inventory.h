@@ -85,7 +85,7 @@ int inventory_add_alias_ids(Core *c, const char *volid, Inventory *v);
  * does not answer and has no current record of its running guests (core/nodes/running.h).
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
-/* Reads all guests of the nodes that answer. A node waits for a slow libvirtd only if it has a guest called `name`. */
+/* Reads at least the guests called `name` on the nodes that answer. Only a node with one waits for a slow libvirtd. */
 int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err);
 
 /*

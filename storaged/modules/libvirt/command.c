@@ -49,7 +49,7 @@ int job_find_libvirt_guest(Job *j, const char *name, enum inventory_depth depth,
 {
         const Guest *g;
 
-        TRY(job_inventory_here(j, &(InventoryQuery) { depth, .name = name }, guests, err));
+        TRY(job_inventory_here(j, &(InventoryQuery) { depth, .name = name, .is_one_domain = true }, guests, err));
         g = inventory_find_named(guests, name);
         if (!g)
                 return error_set_about(err, -ENOENT, ABOUT(.guest = name),

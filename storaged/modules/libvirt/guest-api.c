@@ -127,6 +127,8 @@ static const ParamSpec list_params[] = {
                .max_length = 1024),
         OPTION(InventoryQuery, name, "name", PARAM_STRING,
                "Wait for libvirtd only if it has a guest with this name, id or UUID.", .max_length = 255),
+        OPTION(InventoryQuery, is_one_domain, "only-named", PARAM_BOOLEAN,
+               "With name: ask libvirt only for that guest. Its other guests are then missing, or lack their owner."),
         { .name = "depth",
           .type = PARAM_ENUM,
           .values = inventory_depths,

@@ -151,7 +151,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
 
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
 {
-        const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
+        const InventoryQuery q = { INVENTORY_ALL, .with_layers = true, .name = name, .is_one_domain = true };
 
         TRY(job_inventory_here(j, &q, guests, err));
         *ret = inventory_find_named(guests, name);

@@ -35,7 +35,7 @@ static int become_task(Job *j, const MigrationRequest *request, struct storaged_
 
 static int migrate_one(Job *j, const MigrationRequest *request, struct storaged_error *err)
 {
-        const InventoryQuery q = { .depth = INVENTORY_VISIBLE };
+        const InventoryQuery q = { INVENTORY_VISIBLE, .name = request->guest, .is_one_domain = true };
         const GuestManager *manager = migration_get_manager();
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = job_inventory_here(j, &q, &guests, err);

@@ -179,7 +179,8 @@ static int lock_disks(Job *j, const char *name, ClusterLock **ret, struct storag
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Guest *g;
 
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err));
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name, .is_one_domain = true }, &guests,
+                               err));
         g = inventory_find_named(&guests, name);
         return g ? job_domain_lock_disks(j, g, ret, err) : 0; /* the migration's check reports an unknown guest */
 }

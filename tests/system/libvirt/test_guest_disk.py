@@ -51,6 +51,22 @@ class OneNode(WithLibvirt, DaemonTest):
     def capacity(self, name):
         return int(self.virsh("domblkinfo", "web", name).split()[1])
 
+    def test_each_listing_shows_what_libvirt_has_now(self):
+        """A stopped guest without snapshots and saved memory is read in a shorter way than the others."""
+        def read(**query):
+            guests = self.d.get("/nodes/n1/guests", **query)
+            return [(g["name"], g["running"], g.get("pinned", ""), [n["volume"] for n in g["needs"] if "volume" in n]) for g in guests]
+        stopped = [("web", 0, "", [self.volid])]
+        self.assertEqual([read(), read(name="web", only_named=1), read(name="other", only_named=1)], [stopped, stopped, []])
+        self.start()
+        self.assertEqual(read(), [("web", 1, "", [self.volid])])
+        self.virsh("managedsave", "web")
+        self.assertIn("save", read()[0][2])
+        self.virsh("managedsave-remove", "web")
+        self.assertEqual(read(), stopped)
+        self.virsh("snapshot-create-as", "web", "first", "--disk-only", "--diskspec", f"vda,file={self.tmp}/overlay")
+        self.assertIn("snapshots", read()[0][2])
+
     def test_a_running_guest_gets_a_disk_that_grows_and_is_released_only_after_the_guest_gave_it_up(self):
         self.start()
         self.assertIn(f"attached volume '{NEW}' to guest web as vdb", self.command("add", "--storage", "two", "--size", "8M"))

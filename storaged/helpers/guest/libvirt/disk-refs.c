@@ -226,9 +226,9 @@ int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *
         return add_snapshots(&w, domain, err);
 }
 
-int disk_refs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places,
-                         json_object *disk_refs)
+int disk_refs_add_stored(virConnect *connection, xmlDoc *doc, const char *flag, const char *snapshot,
+                         json_object *places, json_object *disk_refs)
 {
-        return walk((Walk) { NULL, places, disk_refs, flag, snapshot, .role = "unknown", .key = "domain" },
+        return walk((Walk) { connection, places, disk_refs, flag, snapshot, .role = "unknown", .key = "domain" },
                     xmlDocGetRootElement(doc));
 }

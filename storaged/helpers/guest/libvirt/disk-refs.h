@@ -8,5 +8,9 @@
  */
 int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
                   struct storaged_error *err);
-/* Appends the references in a guest's or a snapshot's definition, except the guest's disks. Does not call libvirt. */
-int disk_refs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places, json_object *needs);
+/*
+ * Appends the references in a guest's or a snapshot's definition, except the guest's disks. Without a `connection`, the
+ * volumes of libvirt's pools must have their paths already.
+ */
+int disk_refs_add_stored(virConnect *connection, xmlDoc *doc, const char *flag, const char *snapshot,
+                         json_object *places, json_object *needs);

@@ -283,6 +283,27 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         return 0;
 }
 
+int domain_describe_stopped(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
+        AUTO_JSON *guest = NULL;
+        char uuid[VIR_UUID_STRING_BUFLEN];
+
+        if (virDomainGetUUIDString(domain, uuid) < 0)
+                return domain_fail(ACTION_MSG(TO_READ_STATE, "read the state"), err);
+        TRY(domain_read_xml(domain, 0, &stored, err));
+        if (xml_get(xmlDocGetRootElement(stored), "id"))
+                return -EAGAIN;
+        guest = JSON_OBJECT(J_STRING("name", virDomainGetName(domain)), J_STRING("uuid", uuid),
+                            J_STRING("owner", "libvirt"), J_BOOL01("running", false), J_BOOL01("persistent", true),
+                            J_VALUE("needs", json_array()));
+        TRY(domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, json_get(guest, "needs")));
+        TRY(disk_refs_add_stored(virDomainGetConnect(domain), stored, "configured", NULL, places,
+                                 json_get(guest, "needs")));
+        *ret = TAKE(guest);
+        return 0;
+}
+
 /*
  * Returns 1 if the path leads to the old volume in `pair`, which names a volume and its replacement. Sets *is_found if
  * the path leads to either volume.

@@ -31,6 +31,11 @@ const char *domain_state_to_string(int state, int reason);
  * "abort"}.
  */
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
+/*
+ * The same with one call to libvirt instead of seven, for a persistent domain without snapshots or saved memory.
+ * Returns -EAGAIN if the domain runs.
+ */
+int domain_describe_stopped(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
 /* Appends the disks of a definition. `flag` is "attached" or "configured". */
 int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks);
 /* Replaces volumes in the persistent definition. `pairs`: [{"from", and a target of disk_xml_set_source()}]. */

@@ -26,6 +26,7 @@
 #include "helpers/guest/libvirt/grant.h"
 #include "helpers/guest/libvirt/io-counters.h"
 #include "helpers/guest/libvirt/lifecycle.h"
+#include "helpers/guest/libvirt/list.h"
 #include "helpers/guest/libvirt/migrate.h"
 #include "helpers/guest/libvirt/plug.h"
 #include "helpers/guest/libvirt/pools.h"
@@ -137,44 +138,6 @@ static const struct {
         { "try-format", op_try_format }, { "copy", op_copy },     { "destroy", op_destroy },
 };
 
-static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
-{
-        AUTO(freep) virDomain **domains = NULL;
-        int n = virConnectListAllDomains(connection, &domains, 0),
-            r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_GUESTS, "list its guests"), err) : 0;
-
-        *ret = json_array();
-        for (int i = 0; i < n; i++) {
-                AUTO(virDomainFreep) virDomain *domain = domains[i];
-                json_object *guest = NULL;
-
-                if (r >= 0)
-                        r = domain_describe(domain, places, &guest, err);
-                if (r >= 0)
-                        json_array_append(*ret, guest);
-                if (r == -ESRCH)
-                        r = 0;
-        }
-        return r;
-}
-
-/* Like list_domains(), for the one domain with this name or UUID. */
-static int list_one_domain(virConnect *connection, const char *name, json_object *places, json_object **ret,
-                           struct storaged_error *err)
-{
-        AUTO(virDomainFreep) virDomain *domain = virDomainLookupByUUIDString(connection, name);
-        json_object *guest = NULL;
-
-        if (!domain)
-                domain = virDomainLookupByName(connection, name);
-        if (!domain)
-                return list_domains(connection, places, ret, err);
-        TRY(domain_describe(domain, places, &guest, err));
-        *ret = json_array();
-        json_array_append(*ret, guest);
-        return 0;
-}
-
 static virConnect *connect_below(const char *root)
 {
         AUTO(freep) char *uri = NULL;
@@ -201,10 +164,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort");
         char point[64];
 
-        if (str_eq(op, "list") && json_get(args, "domain"))
-                return list_one_domain(connection, json_get_string(args, "domain"), c.places, ret, err);
         if (str_eq(op, "list"))
-                return list_domains(connection, c.places, ret, err);
+                return list_domains(connection, json_get_string(args, "domain"), c.places, ret, err);
         if (str_eq(op, "io-counters"))
                 return io_counters_list(connection, ret, err);
         if (str_eq(op, "new-disk"))

@@ -126,7 +126,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
 
 static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *disk_refs)
 {
-        return disk_refs_add_stored(doc, "configured", name, rd->places, disk_refs);
+        return disk_refs_add_stored(NULL, doc, "configured", name, rd->places, disk_refs);
 }
 
 /* Fills `guest` from a definition. Its disk references get the `flag`, which is "configured" or "attached". */
@@ -142,7 +142,7 @@ static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char
         JSON_SET(guest, J_STRING("name", name), J_STRING("owner", "libvirt"),
                  J_STRING("uuid", get_text(xmlDocGetRootElement(doc), "uuid")));
         TRY(domain_add_disks(NULL, doc, flag, rd->places, disk_refs));
-        return disk_refs_add_stored(doc, flag, NULL, rd->places, disk_refs);
+        return disk_refs_add_stored(NULL, doc, flag, NULL, rd->places, disk_refs);
 }
 
 int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object *places, json_object *guest)
