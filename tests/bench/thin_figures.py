@@ -15,7 +15,7 @@ import time
 from typing import Any, Iterator, NamedTuple
 
 from tests.bench.copy_figures import Record
-from tests.lab.labkit import machine
+from tests.lab.labkit import cluster, machine
 from tests.lib.base.harness import wait_until
 from tests.lib.lab.labthin import MIB, NO_GROWTH, ThinCase
 
@@ -143,7 +143,10 @@ class Node(ThinCase):  # type: ignore[misc]
         self.set_step(16)
         without = self.inside(f"load {seconds // 8}")
         self.sh("for i in 0 1; do pvesm alloc ibm 300 '' 1G; done")
+        self.sh("pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")  # it would read the group again and again
         self.inside(f"multiply 2 {count}")
+        cluster.start_storaged(self.lab, 1)
+        self.sh("timeout 300 sh -c 'until pvesm status | grep -q \"ibm .* active\"; do sleep 1; done'")
         self.sh("pvesm activate ibm:vm-300-disk-1.qcow2")
         self.inside(f"attach {count}")
         wait_until(lambda: int(self.sh("ls /etc/pve/priv/storaged/leases/ibm | wc -l")) == count, "the guests have their leases", 600, 5)

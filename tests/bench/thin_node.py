@@ -100,11 +100,16 @@ def multiply(first: str, count: str) -> None:
         copies += re.sub(r'"pv0", \d+', f'"pv0", {last - i * EXTENTS}', copy)
     backup.write_text(text.replace(model, model + copies))
     run(f"vgcfgrestore -y -f {backup} ibm")
+    start, extent = (int(re.findall(rf"{key} = (\d+)", text)[0]) * 512 for key in ("pe_start", "extent_size"))
+    with open(re.findall(r'device = "(.*?)"', text)[0], "r+b") as lun:  # a write to an active volume would make udev scan it again
+        lun.seek(start + int(re.findall(r'"pv0", (\d+)', model)[0]) * extent)
+        image = lun.read(8 * CLUSTER)
+        for i in numbers:
+            lun.seek(start + (last - i * EXTENTS) * extent)
+            lun.write(image)
+        lun.flush()
+        os.fsync(lun.fileno())
     run("vgchange -aey -K ibm")
-    with open("/dev/ibm/vm-300-disk-1.qcow2", "rb") as f:
-        image = f.read(8 * CLUSTER)
-    for i in numbers:
-        pathlib.Path(f"/dev/ibm/vm-300-disk-{i}.qcow2").write_bytes(image)
     run("udevadm settle --timeout 900")
 
 

@@ -12,6 +12,7 @@
 #include <sys/ioctl.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "base/procfs.h"
 #include "base/try.h"
 #include "helpers/guest/lookup.h"
@@ -78,21 +79,72 @@ static bool is_subject(Subject *s, const OpenFile *f, bool is_located)
         return r >= 0 && found.st.st_dev == s->st.st_dev;
 }
 
+/* Whether the path is one of the character devices that nearly every guest has open. They can't be volumes. */
+static bool is_common_device(const char *path)
+{
+        static const char *const devices[] = { "/dev/null",      "/dev/kvm",     "/dev/net/tun",
+                                               "/dev/vhost-net", "/dev/urandom", "/dev/ptmx" };
+
+        for (size_t i = 0; i < ELEMENTSOF(devices); i++)
+                if (str_eq(path, devices[i]))
+                        return true;
+        return false;
+}
+
 static int add_file(void *userdata, const OpenFile *f)
 {
         const Files *files = userdata;
-        json_object *volids = open_file_is_written(f) ? files->written : files->read;
-        size_t n_before = json_count_rows(volids);
+        AUTO_JSON *found = NULL;
+        json_object *volids;
 
-        TRY(place_find_open(files->places, f->path, !files->others, volids));
-        if (is_subject(files->subject, f, json_count_rows(volids) > n_before))
-                TRY(json_push_unique(volids, files->subject->volid));
+        if (is_common_device(f->path))
+                return 0;
+        found = json_array();
+        TRY(place_find_open(files->places, f->path, !files->others, found));
+        if (is_subject(files->subject, f, json_count_rows(found) > 0))
+                TRY(json_push_unique(found, files->subject->volid));
+        if (json_count_rows(found) == 0)
+                return 0;
+        volids = open_file_is_written(f) ? files->written : files->read;
+        JSON_EACH (volid, found)
+                TRY(json_push_unique(volids, json_object_get_string(volid)));
         return 0;
 }
 
 int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object *written, json_object *read)
 {
         return procfs_each_file_of(pid, add_file, &(Files) { places, s, written, read });
+}
+
+typedef struct Survey {
+        Files files;
+        bool has_image;
+} Survey;
+
+/* Whether the file is in a directory where QEMU has its process id, log, memory and firmware. */
+static bool is_system_file(const char *path)
+{
+        return str_skip(path, "/run/qemu-server/") || str_skip(path, "/var/log/") || str_skip(path, "/usr/share/") ||
+               str_skip(path, "/memfd:") || str_ends_with(path, ".pid");
+}
+
+static int survey_file(void *survey, const OpenFile *f)
+{
+        Survey *s = survey;
+
+        if (path_is_device(f->path))
+                return 0;
+        TRY(add_file(&s->files, f));
+        s->has_image |= !is_system_file(f->path) || json_count_rows(s->files.written) > 0;
+        return 0;
+}
+
+int open_files_survey_guest(pid_t pid, json_object *places, json_object *written, json_object *read)
+{
+        Survey s = { .files = { places, &(Subject) { 0 }, written, read } };
+
+        TRY(procfs_each_file_of(pid, survey_file, &s));
+        return s.has_image;
 }
 
 /* --- finding other processes, loop devices and mounts that use volumes */

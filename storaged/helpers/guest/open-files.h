@@ -27,6 +27,11 @@ void subject_deinit(Subject *s);
 /* Appends the ids of the volumes that a guest's process has open. */
 int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object *written, json_object *read);
 /*
+ * The same without the block devices. Returns 1 if the guest has a file open that may be an image, even if no storage
+ * has that path, else 0.
+ */
+int open_files_survey_guest(pid_t pid, json_object *places, json_object *written, json_object *read);
+/*
  * Appends the other processes, the loop devices and the mounts that have a volume open, as guests (wire/guest.h) of the
  * owner "none". storaged's own processes are left out.
  */

@@ -27,6 +27,7 @@ typedef struct Probe {
         pid_t pid;
         pthread_t thread;
         bool is_asked, has_thread;
+        bool skips_disks;            /* only the guest's state is asked for */
         json_object *written, *read; /* the volumes that the process has open */
         char *socket;
         json_object *status, *blocks; /* `blocks` is NULL if QEMU did not answer */
@@ -63,8 +64,12 @@ static void *ask(void *data)
                 free(TAKE(p->socket));
                 json_object_put(TAKE(p->status));
                 make_absolute(p, json_object_get_string(json_get_row(monitors, i - 1)), &p->socket);
-                if (qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
-                    qmp_call(q, "query-status", NULL, &p->status, &p->err) >= 0)
+                if (qmp_new(&q, p->socket, p->pid, &p->err) < 0 ||
+                    qmp_call(q, "query-status", NULL, &p->status, &p->err) < 0)
+                        continue;
+                if (p->skips_disks)
+                        p->blocks = json_array();
+                else
                         (void) qmp_call(q, "query-block", NULL, &p->blocks, &p->err);
                 (void) stack_fix_names(q, p->blocks, &p->err); /* on failure, the open files still show the volume */
         }
@@ -210,6 +215,7 @@ static int add_arguments(const Probe *p, json_object *places, json_object *disk_
 typedef struct ScanFilter {
         Subject subject;
         const char *storage;
+        bool is_survey; /* see modules/guest/survey.h */
 } ScanFilter;
 
 static void filter_deinit(ScanFilter *f)
@@ -255,32 +261,45 @@ static int begin_probe(Probe *p, json_object *places, ScanFilter *only)
         p->pid = (pid_t) json_get_int(p->process, "pid", 0);
         p->written = json_array();
         p->read = json_array();
-        r = open_files_of_guest(p->pid, places, &only->subject, p->written, p->read);
-        p->is_asked = r >= 0 && (wants_all || has_wanted(p->written, only) || has_wanted(p->read, only));
+        if (only->is_survey)
+                r = open_files_survey_guest(p->pid, places, p->written, p->read);
+        else
+                r = open_files_of_guest(p->pid, places, &only->subject, p->written, p->read);
+        TRY(r);
+        p->skips_disks = only->is_survey && r == 0;
+        p->is_asked = wants_all || has_wanted(p->written, only) || has_wanted(p->read, only);
         p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
-        return r;
+        return 0;
+}
+
+/* Leaves an empty list out, because the answer may have thousands of guests. */
+static void add_list(json_object *guest, const char *key, json_object *list)
+{
+        if (json_count_rows(list) > 0)
+                JSON_SET(guest, J_VALUE(key, json_object_get(list)));
 }
 
 static int add_guest(const Probe *p, json_object *places, json_object *guests)
 {
         static const char *const members[] = { "name", "uuid", "pid", "started", "monitors", NULL };
-        AUTO_JSON *guest = json_empty_object();
-        json_object *disk_refs = json_ensure(guest, "needs", json_array);
+        AUTO_JSON *guest = json_empty_object(), *disk_refs = json_array();
         int r;
 
-        alloc_check(disk_refs);
         TRY(json_copy_members(guest, p->process, members));
         JSON_SET(guest, J_BOOL01("running", true), J_STRING("qmp", p->socket),
                  J_STRING("state", json_get_string(p->status, "status")),
-                 J_IF(!p->blocks && p->is_asked, J_STRING("problem", p->err.text)),
-                 J_VALUE("open", json_object_get(p->written)), J_VALUE("read", json_object_get(p->read)));
+                 J_IF(!p->blocks && p->is_asked, J_STRING("problem", p->err.text)));
         r = p->blocks ? 0 : add_arguments(p, places, disk_refs);
         for (size_t i = 0; r >= 0 && i < json_count_rows(p->blocks); i++)
                 r = add_disk(p, places, json_get_row(p->blocks, i), disk_refs);
-        if (guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
+        /* A guest that was not asked does not have the volume, so it does not matter if it has ended meanwhile. */
+        if (p->is_asked && guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
                 return 0;
         if (r < 0)
                 return r;
+        add_list(guest, "needs", disk_refs);
+        add_list(guest, "open", p->written);
+        add_list(guest, "read", p->read);
         json_array_append(guests, TAKE(guest));
         return 0;
 }
@@ -295,7 +314,8 @@ int scan_guests(const char *root, json_object *args, json_object *guests, json_o
         json_object *places = json_get(args, "places");
         const char *storage = json_get_string(args, "storage");
         AUTO(filter_deinit)
-        ScanFilter only = { .storage = storage && has_descriptors(places, storage) ? storage : NULL };
+        ScanFilter only = { .storage = storage && has_descriptors(places, storage) ? storage : NULL,
+                            .is_survey = json_get_bool(args, "survey", false) };
         AUTO_JSON *processes = json_array();
         int r = guest_process_list_qemu(root, processes);
         size_t n = json_count_rows(processes);

@@ -32,6 +32,7 @@
 #include "modules/guest-control/outage.h"
 #include "modules/guest-control/pauses.h"
 #include "modules/guest-control/policy.h"
+#include "modules/guest/survey.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha-state/gate.h"
 #include "wire/error-objects.h"
@@ -408,13 +409,35 @@ static int note_guests(Job *j, const Round *round, struct storaged_error *err)
         return 0;
 }
 
+static bool is_any_stalled(const Inventory *guests)
+{
+        INVENTORY_EACH (g, guests)
+                if (guest_is_stalled(g) || guest_state_is_after_save(g->state))
+                        return true;
+        return false;
+}
+
+/* Reads the guests. Their disks on block devices matter only if a guest is stalled, or was so a moment ago. */
+static int read_guests(Job *j, Round *round, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const uint64_t read_usec = now_usec();
+
+        if (!pauses_exist(c)) {
+                TRY(job_survey_guests(j, &round->guests, err));
+                TRY(outage_mark_guests(c, &round->guests, read_usec, err));
+                if (!is_any_stalled(&round->guests) && !pauses_exist(c))
+                        return 0;
+                inventory_deinit(&round->guests);
+        }
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err));
+        return outage_mark_guests(c, &round->guests, read_usec, err);
+}
+
 /* Handles each paused guest in the policy's order. The caller has read round->policy. */
 static int handle_all(Job *j, Round *round, struct storaged_error *err)
 {
-        const uint64_t read_usec = now_usec();
-
-        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err));
-        TRY(outage_mark_guests(job_get_core(j), &round->guests, read_usec, err));
+        TRY(read_guests(j, round, err));
         TRY(note_guests(j, round, err));
         INVENTORY_EACH (g, &round->guests)
                 if (guest_is_stalled(g))

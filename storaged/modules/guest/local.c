@@ -24,6 +24,7 @@
 #include "modules/guest/domain/libvirtd.h"
 #include "modules/guest/host-disk.h"
 #include "modules/guest/places.h"
+#include "modules/guest/survey.h"
 #include "wire/config/guestconf.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -38,6 +39,7 @@ typedef struct Local {
         Places places;
         json_object *scan;   /* the result of the process scan by the helper storaged-guest */
         bool is_foreign;     /* the guests are those of another node */
+        bool is_survey;      /* see job_survey_guests() */
         bool is_hasty;       /* if libvirtd does not answer at once, libvirt's files may be read instead */
         bool lacks_libvirtd; /* libvirtd did not answer, so libvirt's files were read instead */
         Inventory found;
@@ -64,7 +66,8 @@ static json_object *make_args(const Local *l)
         AUTO_JSON *args = places_to_args(&l->places);
 
         JSON_SET(args, J_IF(l->query->is_one_domain, J_STRING("domain", l->query->name)),
-                 J_BOOL01("others", l->query->with_others), J_STRING("storage", l->query->storage));
+                 J_BOOL01("others", l->query->with_others), J_STRING("storage", l->query->storage),
+                 J_BOOL01("survey", l->is_survey));
         return TAKE(args);
 }
 
@@ -534,7 +537,11 @@ static bool may_have_layers(const Core *c, const Local *l, const DiskRef *n, con
 static bool may_be_link(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
         const StorageConfig *s = config_find(c->config, storage);
+        /* The scan finds the wanted volume by its inode, too, so only that one may be written through a link. */
+        const bool is_real_path = n->is_written && l->query->volid && !disk_ref_is_on(n, l->query->volid);
 
+        if (is_real_path && !l->is_foreign)
+                return false;
         return l->query->depth == INVENTORY_ALL && s && storage_config_get(s, "path") &&
                (l->is_foreign ? s->is_shared : !n->is_attached || n->is_configured);
 }
@@ -857,9 +864,9 @@ static bool has_subject(const Inventory *v, const InventoryQuery *q)
         return q->volid ? is_needed_by_any(v, q->volid) : inventory_find_named(v, q->name) != NULL;
 }
 
-int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+static int read_inventory(Job *j, const InventoryQuery *q, bool is_survey, Inventory *ret, struct storaged_error *err)
 {
-        AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid || q->name };
+        AUTO(local_deinit) Local l = { .query = q, .is_survey = is_survey, .is_hasty = q->volid || q->name };
         int r = collect(j, &l, err);
 
         /* Wait for a slow libvirtd only if the query concerns one of this node's guests. */
@@ -883,4 +890,14 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
                         alloc_check(inventory_add(ret, g) >= 0);
         }
         return 0;
+}
+
+int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        return read_inventory(j, q, false, ret, err);
+}
+
+int job_survey_guests(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        return read_inventory(j, &(InventoryQuery) { INVENTORY_VISIBLE }, true, ret, err);
 }

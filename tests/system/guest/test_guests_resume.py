@@ -9,6 +9,7 @@ from tests.lib.api.https import HTTPS_ARGS, Https
 from tests.lib.api.monitoring import Inbox, grant, run_round
 from tests.lib.base.harness import DaemonTest, main, needs_program, needs_root, run, wait_until
 from tests.lib.guests.qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
+from tests.lib.guests.virtioguest import LoopDevice
 
 
 @needs_root()
@@ -57,6 +58,20 @@ class Resume(DaemonTest):
         counts(guests["web"].path)
         guests["web"].qmp("stop")
         self.assertEqual(damage(guests["web"].path), [])
+
+    @needs_program("losetup")
+    def test_a_guest_that_has_only_block_devices_is_seen_with_its_failed_disk(self):
+        """The periodic check asks such a guest for its disks only once it is paused."""
+        device = LoopDevice(self.tmp, 1 << 20)
+        self.addCleanup(device.close)
+        guest = QemuGuest(self, self.d, "db", [device.path], drive=",werror=stop")
+        counts(device.path)
+        guest.qmp("eject", device="floppy0", force=True)
+        self.assertEqual(self.report(), [])
+        self.addCleanup(run, "blockdev", "--setrw", device.path)
+        run("blockdev", "--setro", device.path)
+        guest.wait_state("io-error")
+        self.assertEqual(self.report(), [("db", "its failed disk drive-virtio0 is on none of the storages")])
 
     def loses_no_write(self, name, resume):
         fill = small_storage(self, self.d, "one")
