@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Pruning a storage: list its backups, mark them (prune.c), then either return the marks or remove the backups that are
- * marked for it, one after another, as a task. If one can't be removed, the task logs it, continues with the others and
+ * marked for it, as a task. If one can't be removed, the task logs it, continues with the others and
  * fails at the end. Only a backup whose name has exactly the form of vzdump or of `guest backup` is ever removed.
  */
 #include <assert.h>
@@ -27,11 +27,14 @@
 #include "wire/json-scan.h"
 
 #define CHECK_TIMEOUT_USEC (60 * USEC_PER_SEC)
+#define GROUP_MAX 8
+#define GROUP_BYTES_MAX (UINT64_C(4) << 30)
 
 typedef struct Candidate {
         char *volid;
         char group[56 + GUEST_BACKUP_EXCLUDED_SIZE]; /* qemu/100, libvirt/UUID/EXCLUDED */
         BackupName name;
+        uint64_t size; /* 0 if it is unknown */
         bool is_protected;
         bool is_of_libvirt, is_doubtful;
         const char *mark;
@@ -74,6 +77,7 @@ static int add_candidate(Prune *p, json_object *row)
         if (!volname || *volname != ':' || !str_eq(json_get_string(row, "content"), "backup"))
                 return 0;
         slash = strrchr(volid, '/');
+        c.size = json_get_uint(row, "size", 0);
         c.is_protected = json_get_bool(row, "protected", false);
         backup_name_parse(slash ? slash + 1 : volid, &c.name);
         if (c.name.vmid == 0)
@@ -273,34 +277,94 @@ static int remove_one(Job *j, const Prune *p, const char *volid, struct storaged
         return r;
 }
 
+typedef struct Removals {
+        const Prune *prune;
+        VEC(const Candidate *) marked;
+        size_t n_done, n_failed;
+} Removals;
+
+static void removals_deinit(Removals *r)
+{
+        VEC_DEINIT(&r->marked);
+}
+
+/* Backups that are removed at the same time. */
+typedef struct Group {
+        Removals *removals;
+        size_t first, n;
+} Group;
+
+/*
+ * Returns how many backups to remove at once. They then hand the storage's lock on to each other, which is most of the
+ * work for small files. A large one may take so long that the others would give up waiting. The size of a libvirt
+ * guest's backup does not tell how much its removal frees.
+ */
+static size_t count_group(const Removals *r, size_t first)
+{
+        uint64_t room = GROUP_BYTES_MAX;
+        size_t n = 0;
+
+        for (; n < GROUP_MAX && first + n < r->marked.n; n++) {
+                const Candidate *c = r->marked.items[first + n];
+
+                if (c->is_of_libvirt || c->size == 0 || c->size > room)
+                        break;
+                room -= c->size;
+        }
+        return n > 0 ? n : 1;
+}
+
+static int remove_group(Job *j, Group *g, struct storaged_error *err);
+
+static int remove_first_half(Job *j, void *group, struct storaged_error *err)
+{
+        const Group *g = group;
+
+        return remove_group(j, &(Group) { g->removals, g->first, g->n / 2 }, err);
+}
+
+static int remove_second_half(Job *j, void *group, struct storaged_error *err)
+{
+        const Group *g = group;
+
+        return remove_group(j, &(Group) { g->removals, g->first + g->n / 2, g->n - g->n / 2 }, err);
+}
+
+/* Fails only if the job is stopped. */
+static int remove_group(Job *j, Group *g, struct storaged_error *err)
+{
+        Removals *all = g->removals;
+        int r;
+
+        if (g->n > 1)
+                return job_both(j, remove_first_half, remove_second_half, g, err);
+        r = remove_one(j, all->prune, all->marked.items[g->first]->volid, err);
+        if (r == -ECANCELED)
+                return r;
+        all->n_failed += r < 0;
+        job_progress(j, ++all->n_done, all->marked.n);
+        return 0;
+}
+
 static int remove_marked(Job *j, const Prune *p, struct storaged_error *err)
 {
-        size_t n = 0, n_done = 0, n_failed = 0;
+        AUTO(removals_deinit) Removals all = { p };
 
-        for (size_t i = 0; i < p->candidates.n; i++) {
-                const Candidate *c = &p->candidates.items[i];
-
+        VEC_EACH (c, &p->candidates) {
                 if (str_eq(c->mark, "remove"))
-                        n++;
+                        VEC_APPEND(&all.marked, c);
                 else
                         job_log(j, "%s '%s'", c->mark, c->volid);
         }
-        for (size_t i = 0; i < p->candidates.n; i++) {
-                int r;
-
-                if (!str_eq(p->candidates.items[i].mark, "remove"))
-                        continue;
-                r = remove_one(j, p, p->candidates.items[i].volid, err);
-                if (r == -ECANCELED)
-                        return r;
-                n_failed += r < 0;
-                job_progress(j, ++n_done, n);
+        for (Group g = { &all }; g.first < all.marked.n; g.first += g.n) {
+                g.n = count_group(&all, g.first);
+                TRY(remove_group(j, &g, err));
         }
-        if (n_failed > 0)
+        if (all.n_failed > 0)
                 return error_set(
                         err, -EIO,
                         MSG(BACKUPS_CANNOT_REMOVED_SEE_LOG, "%zu of %zu backups could not be removed, see the log"),
-                        n_failed, n);
+                        all.n_failed, all.marked.n);
         return 0;
 }
 

@@ -305,7 +305,8 @@ class Content(DaemonTest):
         os.makedirs(self.path + "/dump", exist_ok=True)
         for day in range(1, 6):
             for end in ("", ".notes"):
-                open(f"{self.path}/dump/vzdump-qemu-100-2026_01_0{day}-10_00_00.vma{end}", "wb").close()
+                with open(f"{self.path}/dump/vzdump-qemu-100-2026_01_0{day}-10_00_00.vma{end}", "wb") as file:
+                    file.write(b"data")
             open(f"{self.path}/dump/vzdump-qemu-100-2026_01_0{day}-10_00_00.log", "wb").close()
         rows = self.d.get(self.d.at("st", "/prunebackups"), prune_backups="keep-last=2")
         self.assertEqual([r["mark"] for r in sorted(rows, key=lambda r: r["ctime"])],

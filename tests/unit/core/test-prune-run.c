@@ -28,6 +28,14 @@ static const char three[] =
 
 static const char *list;
 static PruneCall call;
+static reply_fn on_freed;
+static unsigned n_freeing, most_freeing;
+
+static void count_freed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        n_freeing--;
+        on_freed(userdata, reply, err);
+}
 
 void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdata);
 void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdata)
@@ -35,14 +43,19 @@ void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdat
         (void) c;
         if (v->op == VOLUME_LIST)
                 play_reply(fn, userdata, list, "list %s", json_text(v->args));
-        else if (v->op == VOLUME_FREE && v->is_part)
-                play_reply(fn, userdata, NULL, "free %s:%s", v->storage, v->volname);
+        if (v->op != VOLUME_FREE || !v->is_part)
+                return;
+        on_freed = fn;
+        if (++n_freeing > most_freeing)
+                most_freeing = n_freeing;
+        play_reply(count_freed, userdata, NULL, "free %s:%s", v->storage, v->volname);
 }
 
 static void prepare(Core *c)
 {
         prepare_storages(c);
         list = three;
+        n_freeing = most_freeing = 0;
         call = (PruneCall) { .storage = "s1", .user = "root@pam" };
 }
 
@@ -205,6 +218,36 @@ static void a_thousand_removals(void **state)
         assert_int_equal(play->n_waits, 2 * 1000); /* a call and its answer each: the list and 999 removals */
 }
 
+/* Returns the most removals at a time, for 20 backups of that size. One of the removals fails. */
+static unsigned prune_twenty(uint64_t size)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        for (int day = 1; day <= 20; day++)
+                strbuf_addf(&b, "%c{\"volid\":\"s1:" NAME("100", "%02d") "\",\"content\":\"backup\",\"size\":%ju}",
+                            day > 1 ? ',' : '[', day, (uintmax_t) size);
+        strbuf_adds(&b, "]");
+        list = b.data;
+        play->fails[0] = "free s1:" NAME("100", "03");
+        play_run(begin);
+        assert_string_equal(play->text, "1 of 19 backups could not be removed, see the log");
+        assert_non_null(strstr(play->calls.data, NAME("100", "19")));
+        assert_null(strstr(play->calls.data, NAME("100", "20")));
+        return most_freeing;
+}
+
+static void small_backups_are_removed_together(void **state)
+{
+        (void) state;
+        assert_int_equal(prune_twenty(1 << 20), 8);
+}
+
+static void large_backups_are_removed_alone(void **state)
+{
+        (void) state;
+        assert_int_equal(prune_twenty(UINT64_C(3) << 30), 1);
+}
+
 /* A removal that has begun is waited for; when the last one is done, nothing is left to stop. */
 static void check_stopped(Core *c)
 {
@@ -244,6 +287,8 @@ int main(void)
                 TEST(rows_that_are_no_backups_of_the_storage),
                 TEST(refused_before_the_start),
                 TEST(a_thousand_removals),
+                TEST(small_backups_are_removed_together),
+                TEST(large_backups_are_removed_alone),
                 cmocka_unit_test(cut_off_at_every_wait),
         };
 
