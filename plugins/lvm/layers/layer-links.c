@@ -89,7 +89,8 @@ static bool leads_to_layer(const Set *s, const char *link)
         DmDevice d = { .exists = true };
 
         read_link(link, device);
-        (void) snprintf(d.uuid, sizeof(d.uuid), "%s", str_skip(device, DEVICE_PREFIX) ?: "");
+        (void) snprintf(d.uuid, sizeof(d.uuid), "%.*s", (int) sizeof(d.uuid) - 1,
+                        str_skip(device, DEVICE_PREFIX) ?: "");
         const VgLv *lv = dm_is_of_vg(&d, s->l->state.uuid, &uuid) ? vg_find_uuid(&s->l->state, uuid) : NULL;
 
         return lv && (str_eq(lv->name, s->vol->name) || chain_is_snapshot_of(lv->name, s->vol->name, snapshot));
