@@ -212,7 +212,7 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, StorageScans
         VEC_EACH (disk, &disks) {
                 MoveSpec scanned = *spec;
 
-                if (!spec->guest)
+                if (!spec->guest || disks.n > 1)
                         scanned.guests = share_scan(j, scans, *disk);
                 TRY(plan_disk(j, scanned, g, *disk, rows, err));
         }
