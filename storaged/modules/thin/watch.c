@@ -276,12 +276,12 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
  * Returns true if the disk has to grow, and its guest still runs. The guest is checked because no event reports its
  * end, so the counted writes may come from a later resize or repair.
  */
-static bool needs_growth(Core *c, const ThinDisk *d)
+static bool needs_growth(Core *c, const ThinDisk *d, uint64_t now)
 {
         AUTO(freep) char *started = NULL;
         const ThinPace *pace = &d->storage->pace;
         const bool may_rest = !d->fill.cannot_wait && !thin_is_urgent(&d->fill, pace);
-        const bool is_resting = may_rest && now_usec() < d->storage->rest_until_usec;
+        const bool is_resting = may_rest && now < d->storage->rest_until_usec;
         const bool is_wanted =
                 thin_get_lead(&d->fill, pace) > 0 || (thin_get_wanted(&d->fill, pace) > 0 && !is_resting);
 
@@ -341,7 +341,7 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
         if (needs_trace(d, now))
                 d->is_measured = false;
         thin_update_limit(d);
-        if (d->is_behind || needs_growth(c, d)) {
+        if (d->is_behind || needs_growth(c, d, now)) {
                 d->wanted_usec = d->wanted_usec ?: now;
         } else {
                 d->wanted_usec = 0;
