@@ -14,12 +14,18 @@
 
 #include "wire/json-literal.h"
 #include "wire/json.h"
+#include "common/mapped-list.h"
 #include "common/sysfs.h"
+
+/* Beyond this many holders of a device, listing all mapped devices is cheaper than reading each holder in sysfs. */
+#define FEW_HOLDERS 32
 
 typedef struct Level {
         Use *use;
         const char *place; /* the device's directory, relative to /sys */
         const char *disk;  /* the disk whose partitions to check, or NULL */
+        size_t n_holders;
+        MappedList mapped;
 } Level;
 
 static void add_device(Use *u, const char *place, const char *disk);
@@ -39,25 +45,40 @@ const char *use_parse_partition_map(const char *uuid)
         return n > 0 && strncmp(uuid + 4 + n, "-mpath-", 7) == 0 ? uuid + 4 + n + 7 : NULL;
 }
 
+/* Returns the attribute of a device-mapper device, or "". */
+static const char *read_holder(const Level *l, const char *name, const char *attribute, char text[static 512])
+{
+        char path[64];
+
+        (void) snprintf(path, sizeof(path), "block/%.31s/dm/%s", name, attribute);
+        (void) sysfs_text(l->use->sys, path, text, 512);
+        return text;
+}
+
 static int on_holder(void *userdata, int dir, const char *name, uint64_t inode)
 {
-        const Level *l = userdata;
+        Level *l = userdata;
+        const MappedDevice *listed;
         char path[128], text[512];
+        const char *uuid;
 
         (void) dir;
         (void) inode;
-        (void) snprintf(path, sizeof(path), "block/%.31s/dm/uuid", name);
-        (void) sysfs_text(l->use->sys, path, text, sizeof(text));
-        if (strncmp(text, "mpath-", 6) == 0)
+        if (l->n_holders++ == FEW_HOLDERS)
+                mapped_list_read(&l->mapped, l->use->sys);
+        listed = mapped_list_find(&l->mapped, name);
+        uuid = listed ? listed->uuid : read_holder(l, name, "uuid", text);
+        if (strncmp(uuid, "mpath-", 6) == 0)
                 return 0; /* a path's own multipath map is not a user */
-        if (use_parse_partition_map(text)) {
+        if (use_parse_partition_map(uuid)) {
                 l->use->n_open--; /* the partition's map itself holds the LUN open */
                 (void) snprintf(path, sizeof(path), "block/%.31s", name);
                 add_device(l->use, path, NULL);
                 return 0;
         }
-        (void) snprintf(path, sizeof(path), "block/%.31s/dm/name", name);
-        add_once(l->use->holders, sysfs_text(l->use->sys, path, text, sizeof(text)) > 0 ? text : name);
+        const char *map = listed ? listed->name : read_holder(l, name, "name", text);
+
+        add_once(l->use->holders, map[0] ? map : name);
         return 0;
 }
 
@@ -110,13 +131,14 @@ static void add_open_count(Use *u, const char *place)
 
 static void add_device(Use *u, const char *place, const char *disk)
 {
-        Level l = { u, place, disk };
+        Level l = { .use = u, .place = place, .disk = disk };
         char path[160];
 
         add_mounts(u, place);
         add_open_count(u, place);
         (void) snprintf(path, sizeof(path), "%s/holders", place);
         (void) sysfs_each(u->sys, path, on_holder, &l);
+        mapped_list_deinit(&l.mapped);
         if (disk)
                 (void) sysfs_each(u->sys, place, on_partition, &l);
 }

@@ -101,6 +101,17 @@ class Luns(LabCase):
         row = self.row(wwid, "--fresh", n=2)
         self.assertEqual((row["content"], row["signature"]), ("partitions", "dos"))
 
+    def test_many_holders_are_listed_as_they_are_now(self):
+        """Most of them come from the kernel's list of devices. The names differ in length, because that list pads them."""
+        number, wwid = self.new_lun()
+        names = {"held" + "x" * i: f"-u TEST-{i}" if i % 3 else "" for i in range(48)}
+        parts = {f"{wwid}-part{i}": f"-u part{i}-mpath-{wwid}" for i in range(1, 13)}  # partitions are not users
+        self.addCleanup(self.on, 1, f"dmsetup ls | awk '/^held|^{wwid}-part/ {{print $1}}' | xargs dmsetup remove")
+        self.must(1, "; ".join(f"dmsetup create {name} {uuid} --table '0 8 linear {san.device(number)} 0'" for name, uuid in (names | parts).items()))
+        self.assertCountEqual(self.row(wwid, "--fresh")["nodes"]["n1"]["holders"], names)
+        self.must(1, "; ".join(["dmsetup remove held", *(f"dmsetup rename {name} {name}y" for name in names if name != "held")]))
+        self.assertCountEqual(self.row(wwid, "--fresh")["nodes"]["n1"]["holders"], [name + "y" for name in names if name != "held"])
+
     # Guarantee: availability
     def test_a_path_that_fails_is_in_the_api_within_a_second(self):
         """From the kernel's event to the answer, measured in the node by one clock."""
