@@ -772,7 +772,7 @@ static int link_start(Act *a)
         struct storaged_volname vol = { .size = sizeof(vol) };
 
         TRY(a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err));
-        return layer_links_prepare_start(a->l, &vol, arg(a, "link") ?: "", a->err);
+        return layer_links_prepare_start(a->l, &vol, arg(a, "link") ?: "", arg(a, "below"), a->err);
 }
 
 static int check_merge(Act *a)
@@ -946,6 +946,9 @@ static const struct storaged_property p_link[] = {
           .type = STORAGED_PROPERTY_STRING,
           .flags = STORAGED_PROPERTY_REQUIRED,
           .description = "The path in the guest's definition." },
+        { .name = "below",
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "The paths of its lower layers there, separated by commas." },
         { 0 },
 };
 

@@ -196,8 +196,9 @@ static const char *find_open_spelling(const char *status, const char *slot, cons
 
         for (const char *end; (disk = strstr(disk, "<disk ")) && (end = strstr(disk, "</disk>")); disk = end) {
                 const char *other = find_value(find_before(disk, end, "<target "), " dev='");
+                const size_t n = strcspn(slot, "'");
 
-                if (other && strncmp(other, slot, strcspn(slot, "'") + 1) == 0)
+                if (other && strncmp(other, slot, n) == 0 && other[n] == '\'')
                         return find_spelling(disk, end, path);
         }
         return NULL;
@@ -225,6 +226,23 @@ static bool has_other_link(const char *disk, const char *end, const char *status
         return false;
 }
 
+bool domain_xml_lacks_overlay(const char *stored, const char *status)
+{
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
+
+        if (domain_xml_read_disks(stored, &defined) < 0 || domain_xml_read_disks(status, &open) < 0)
+                return true;
+        VEC_EACH (disk, &defined.all) {
+                const DomainDisk *now = disk->slot ? domain_disks_find(&open, disk->slot) : NULL;
+
+                if (!now || str_eq(now->image, disk->image) || strstr(now->image, LAYER_PARKING))
+                        continue;
+                if (layer_is_link(find_open_spelling(status, disk->slot, disk->image) ?: ""))
+                        return true;
+        }
+        return false;
+}
+
 bool domain_xml_has_other_links(const char *stored, const char *status)
 {
         const char *disk = skip_to_devices(stored);
@@ -234,7 +252,7 @@ bool domain_xml_has_other_links(const char *stored, const char *status)
         for (const char *end; (disk = strstr(disk, "<disk ")) && (end = strstr(disk, "</disk>")); disk = end)
                 if (has_other_link(disk, end, status))
                         return true;
-        return false;
+        return status && domain_xml_lacks_overlay(stored, status);
 }
 
 bool domain_disks_are_same(const DomainDisks *a, const DomainDisks *b)

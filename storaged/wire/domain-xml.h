@@ -51,10 +51,12 @@ int domain_xml_has_switched(const char *before, const char *after);
 /* Whether the image is a disk, a layer of one, or the target of a copy. */
 bool domain_xml_has_source(const char *xml, const char *image);
 /*
- * Whether a disk's link in the stored definition is not the one that the running guest has for that volume, or lists
- * layers below it. `status` is NULL if the guest does not run, and then each link counts.
+ * Whether a disk's link in the stored definition is not the one that the running guest has for that volume, lists
+ * layers below it, or lacks an overlay. `status` is NULL if the guest does not run, and then each link counts.
  */
 bool domain_xml_has_other_links(const char *stored, const char *status);
+/* Whether the running guest has an overlay on the link to a volume that is its disk in the stored definition. */
+bool domain_xml_lacks_overlay(const char *stored, const char *status);
 /* Reads the domain's UUID. The result is "" if there is no UUID or `xml` is NULL. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
 /* Returns QEMU's process id from a status file, or 0. */

@@ -32,7 +32,7 @@ typedef struct Set {
         Lvm *l;
         STORAGED_VOL;
         const char *dir;
-        bool repoints; /* no guest uses the set, so a link may be taken from a layer that still exists */
+        bool repoints; /* a guest is about to start, so a link may be taken from a layer that still exists */
         struct storaged_error *err;
 } Set;
 
@@ -81,19 +81,38 @@ static int point_link(const char *link, const char *device, struct storaged_erro
         return 0;
 }
 
-/* Returns whether the link points to an LV that is still the volume or one of its snapshots. */
-static bool leads_to_layer(const Set *s, const char *link)
+/* Returns the LV that the link points to, or NULL. */
+static const VgLv *find_target(const Lvm *l, const char *link)
 {
-        char device[DEVICE_SIZE], snapshot[LVM_NAME_MAX];
+        char device[DEVICE_SIZE];
         const char *uuid;
         DmDevice d = { .exists = true };
 
         read_link(link, device);
         (void) snprintf(d.uuid, sizeof(d.uuid), "%.*s", (int) sizeof(d.uuid) - 1,
                         str_skip(device, DEVICE_PREFIX) ?: "");
-        const VgLv *lv = dm_is_of_vg(&d, s->l->state.uuid, &uuid) ? vg_find_uuid(&s->l->state, uuid) : NULL;
+        return dm_is_of_vg(&d, l->state.uuid, &uuid) ? vg_find_uuid(&l->state, uuid) : NULL;
+}
+
+/* Returns whether the link points to an LV that is still the volume or one of its snapshots. */
+static bool leads_to_layer(const Set *s, const char *link)
+{
+        const VgLv *lv = find_target(s->l, link);
+        char snapshot[LVM_NAME_MAX];
 
         return lv && (str_eq(lv->name, s->vol->name) || chain_is_snapshot_of(lv->name, s->vol->name, snapshot));
+}
+
+/* Points the link to the LV, unless a running guest may have it open for another one. */
+static int repoint_link(Lvm *l, const char *link, const char *lv, struct storaged_error *err)
+{
+        const VgLv *old = find_target(l, link);
+        char device[DEVICE_SIZE];
+
+        if (old && !str_eq(old->name, lv))
+                TRY(lvm_refuse_open(l, old->name, err));
+        TRY(find_device(l, lv, device, err));
+        return point_link(link, device, err);
 }
 
 /* --- sets of links */
@@ -103,7 +122,9 @@ static int add_to_set(const Set *s, const char *lv)
         AUTO(freep) char *link = xasprintf("%s/%s", s->dir, lv);
         char device[DEVICE_SIZE];
 
-        if (!s->repoints && leads_to_layer(s, link))
+        if (s->repoints)
+                return repoint_link(s->l, link, lv, s->err);
+        if (leads_to_layer(s, link))
                 return 0;
         TRY(find_device(s->l, lv, device, s->err));
         return point_link(link, device, s->err);
@@ -208,29 +229,105 @@ int layer_links_make(Lvm *l, const char *volume, json_object **ret, struct stora
         return 0;
 }
 
-int layer_links_prepare_start(Lvm *l, STORAGED_VOL, const char *link, struct storaged_error *err)
+/* Returns the link's name within its set, or NULL if the link is not one of this volume's. */
+static const char *get_name_in_set(const Lvm *l, STORAGED_VOL, const char *link)
 {
-        AUTO(freep) char *prefix = name_set(l, vol->name, ""), *dir = NULL, *mark = NULL;
+        AUTO(freep) char *prefix = name_set(l, vol->name, "");
         const char *set = str_skip(link, prefix), *slash = set ? strchr(set, '/') : NULL;
-        char device[DEVICE_SIZE], snapshot[LVM_NAME_MAX];
+        char snapshot[LVM_NAME_MAX];
+
+        if (!slash || strchr(slash + 1, '/'))
+                return NULL;
+        const char *name = slash + 1;
+        return str_eq(name, vol->name) || chain_is_snapshot_of(name, vol->name, snapshot) || str_skip(name, "base-")
+                       ? name
+                       : NULL;
+}
+
+static int refuse_link(const Lvm *l, STORAGED_VOL, const char *link, struct storaged_error *err)
+{
+        return error_set(err, -EINVAL,
+                         MSG(LINK_CANNOT_STAND_FOR_VOLUME,
+                             "the link %s can't stand for volume '%s:%s': start the guest with `pvesm guest start`, or "
+                             "give its disk the path from `pvesm path`, and no <backingStore>"),
+                         link, l->storage, vol->name);
+}
+
+/* Lists the LVs of the volume's own chain from the top down, with its template. */
+static int list_chain(Lvm *l, STORAGED_VOL, StrList *ret, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+
+        TRY(links_read(l, vol, &all, err));
+        TRY(links_need_sound(l, vol, all, err));
+        strlist_append(ret, vol->name);
+        for (const Link *k = links_of(all, all->on); k; k = links_of(all, k->on))
+                strlist_append(ret, k->lv);
+        if (all->base[0])
+                strlist_append(ret, all->base);
+        return 0;
+}
+
+/* Checks that each listed path is a link of this volume, or the plain path of the LV at that place in the chain. */
+static int check_listed(Lvm *l, STORAGED_VOL, const StrList *paths, const StrList *lvs, struct storaged_error *err)
+{
+        if (paths->n != lvs->n)
+                return refuse_link(l, vol, paths->items[0], err);
+        for (size_t i = 0; i < paths->n; i++) {
+                AUTO(freep) char *plain = xasprintf("/dev/%s/%s", l->vg, lvs->items[i]);
+
+                if (!get_name_in_set(l, vol, paths->items[i]) && !str_eq(paths->items[i], plain))
+                        return refuse_link(l, vol, paths->items[i], err);
+                for (size_t k = 0; k < i; k++)
+                        if (str_eq(paths->items[k], paths->items[i]))
+                                return refuse_link(l, vol, paths->items[i], err);
+        }
+        return 0;
+}
+
+/* Fills the link's set, and marks it as one that a guest has started on. */
+static int prepare_set(Lvm *l, STORAGED_VOL, const char *link, bool repoints, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = xstrndup(link, (size_t) (strrchr(link, '/') - link));
+        AUTO(freep) char *mark = xasprintf("%s/" STARTED_MARK, dir);
+
+        TRY(fill_set(&(Set) { l, vol, dir, repoints, err }));
+        return point_link(mark, ".", err);
+}
+
+/*
+ * Prepares a definition that lists all layers, as libvirt's own snapshots do. The links' names may be outdated, so each
+ * one gets the layer at its place in the chain.
+ */
+static int prepare_listed(Lvm *l, STORAGED_VOL, const char *link, const char *below, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT, lvs = STRLIST_INIT;
+
+        strlist_append(&paths, link);
+        alloc_check(strlist_split(&paths, below, ",") >= 0);
+        TRY(list_chain(l, vol, &lvs, err));
+        TRY(check_listed(l, vol, &paths, &lvs, err));
+        for (size_t i = 0; i < paths.n; i++) {
+                if (!get_name_in_set(l, vol, paths.items[i]))
+                        continue;
+                TRY(prepare_set(l, vol, paths.items[i], false, err));
+                TRY(repoint_link(l, paths.items[i], lvs.items[i], err));
+        }
+        return 0;
+}
+
+int layer_links_prepare_start(Lvm *l, STORAGED_VOL, const char *link, const char *below, struct storaged_error *err)
+{
+        const char *name = get_name_in_set(l, vol, link);
 
         TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        if (name && below)
+                return prepare_listed(l, vol, link, below, err);
         /* After a merge, the top layer is open by a snapshot's name. A new snapshot may have taken that name since. */
-        const bool has_free_name = slash && !strchr(slash + 1, '/') &&
-                                   chain_is_snapshot_of(slash + 1, vol->name, snapshot) &&
-                                   !vg_find(&l->state, slash + 1);
-        if (!slash || !(str_eq(slash + 1, vol->name) || has_free_name))
-                return error_set(err, -EINVAL,
-                                 MSG(LINK_CANNOT_STAND_FOR_VOLUME,
-                                     "the link %s can't stand for volume '%s:%s': start the guest with `pvesm guest "
-                                     "start`, or give its disk the path from `pvesm path`"),
-                                 link, l->storage, vol->name);
-        dir = xstrndup(link, (size_t) (slash - link));
-        TRY(fill_set(&(Set) { l, vol, dir, .repoints = true, .err = err }));
-        mark = xasprintf("%s/" STARTED_MARK, dir);
-        TRY(point_link(mark, ".", err));
-        TRY(find_device(l, vol->name, device, err));
-        return point_link(link, device, err);
+        if (!name || (!str_eq(name, vol->name) && vg_find(&l->state, name)))
+                return refuse_link(l, vol, link, err);
+        TRY(prepare_set(l, vol, link, true, err));
+        return repoint_link(l, link, vol->name, err);
 }
 
 void layer_links_add(Lvm *l, STORAGED_VOL)

@@ -9,10 +9,11 @@
  */
 int layer_links_make(Lvm *l, const char *volume, json_object **ret, STORAGED_ERR);
 /*
- * Points `link` to the volume's top layer, and the rest of its set to the layers of those names. The caller must know
- * that no guest has the volume open.
+ * Points `link` to the volume's top layer, and the rest of its set to the layers of those names. `below` is NULL, or
+ * has a path for each lower layer, separated by commas; the links among them are pointed to those layers. Refuses to
+ * take a link from a layer that is open.
  */
-int layer_links_prepare_start(Lvm *l, STORAGED_VOL, const char *link, STORAGED_ERR);
+int layer_links_prepare_start(Lvm *l, STORAGED_VOL, const char *link, const char *below, STORAGED_ERR);
 /*
  * Creates the sets that a guest's own overlay may name as its backing file, if they are missing. A failure is ignored,
  * because most users of a volume need no link.

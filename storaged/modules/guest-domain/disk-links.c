@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/digest.h"
+#include "base/log.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/nodes/releases.h"
@@ -32,6 +33,20 @@ static int lock_definition(Job *j, const char *name, ClusterLock **ret, struct s
         return job_lock(j, lock, true, START_WAIT_USEC, ret, err);
 }
 
+/* Has the helper change the links in the definition. The caller holds the definition's lock. */
+static int respell(Job *j, const char *op, const char *name, json_object *args, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *stored = domain_read_file(c, "etc", name);
+
+        JSON_SET(args, J_STRING("stored", stored));
+        TRY(domain_keep_time(c, name, err));
+        const int r = job_domain_call(j, op, name, args, NULL, err);
+
+        domain_restore_time(c, name);
+        return r;
+}
+
 /* Returns the arguments for a start on links, or NULL if the guest has no disk that could get one. */
 static json_object *describe_linked_storages(Core *c, const char *name)
 {
@@ -54,27 +69,32 @@ int job_disk_links_start_domain(Job *j, const char *name, struct storaged_error 
         AUTO_JSON *args = describe_linked_storages(job_get_core(j), name);
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        if (args)
+        if (args) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
                 TRY(lock_definition(j, name, &lock, err));
-        const int r = job_domain_call(j, "domain-start", name, args, NULL, err);
+                /* The guest also starts on its paths, as it has to on a node whose disk is full. */
+                if (respell(j, "domain-add-links", name, args, &why) < 0)
+                        log_info("%s", why.text);
+        }
+        const int r = job_domain_call(j, "domain-start", name, NULL, NULL, err);
 
         disk_links_follow_soon(job_get_core(j), name);
         return r;
 }
 
-int job_disk_links_prepare(Job *j, const char *volid, const char *link, struct storaged_error *err)
+int job_disk_links_prepare(Job *j, const char *volid, const char *link, const char *below, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
         TRY(volid_split(volid, storage, &volname, err));
         const StorageConfig *s = core_find_usable(job_get_core(j), storage, err);
-        const struct storaged_pair args[] = { { "volume", volname }, { "link", link } };
+        const struct storaged_pair args[] = { { "volume", volname }, { "link", link }, { "below", below } };
 
         if (!s)
                 return err->code;
-        return job_act_here(j, &(ActionCall) { s->type_name, "link-start", storage, args, ELEMENTSOF(args) }, NULL,
-                            err);
+        return job_act_here(j, &(ActionCall) { s->type_name, "link-start", storage, args, below ? 3 : 2 }, NULL, err);
 }
 
 /* --- following the running guests */
@@ -89,12 +109,13 @@ static bool is_out_of_step(const Core *c, const char *name)
 static int follow(Job *j, void *name, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO_JSON *args = json_empty_object();
         const Core *c = job_get_core(j);
 
         TRY(lock_definition(j, name, &lock, err));
         if (!is_out_of_step(c, name))
                 return 0;
-        const int r = job_domain_call(j, "domain-follow-links", name, NULL, NULL, err);
+        const int r = respell(j, "domain-follow-links", name, args, err);
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
@@ -116,6 +137,17 @@ void disk_links_follow_soon(Core *c, const char *name)
                 (void) background_task_add(c, &follow_links_background_task, name, xstrdup(name));
 }
 
+static int tidy_after_crash(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        if (!domain_has_kept_time(job_get_core(j), name))
+                return 0;
+        TRY(lock_definition(j, name, &lock, err));
+        domain_restore_time(job_get_core(j), name);
+        return 0;
+}
+
 /* A definition may be replaced under its running guest, and a guest may have ended with its node. */
 static int check_definitions(Job *j, void *data, struct storaged_error *err)
 {
@@ -128,9 +160,12 @@ static int check_definitions(Job *j, void *data, struct storaged_error *err)
         TRY(domain_list_names(c, "etc", &names, err));
         /* A file's time may lag behind the clock, so the last second is checked again. */
         *checked_ns = (clock_usec(CLOCK_REALTIME) - USEC_PER_SEC) * 1000;
-        VEC_EACH (name, &names)
+        VEC_EACH (name, &names) {
+                if (since_ns == 0)
+                        TRY(tidy_after_crash(j, *name, err));
                 if (domain_query(c, "etc", *name).mtime_ns >= since_ns)
                         disk_links_follow_soon(c, *name);
+        }
         return 0;
 }
 

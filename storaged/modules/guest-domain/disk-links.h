@@ -10,8 +10,11 @@
 bool disk_links_may_stay(const Core *c);
 /* Starts the defined guest on links. */
 int job_disk_links_start_domain(Job *j, const char *name, struct storaged_error *err);
-/* Makes `link` lead to the volume's top layer. The volume must be active, and no guest may have it open. */
-int job_disk_links_prepare(Job *j, const char *volid, const char *link, struct storaged_error *err);
+/*
+ * Makes `link` lead to the top layer of the active volume. `below` has the paths that the definition lists for the
+ * lower layers, separated by commas, or is NULL.
+ */
+int job_disk_links_prepare(Job *j, const char *volid, const char *link, const char *below, struct storaged_error *err);
 /* Corrects the guest's stored definition in the background, if its links differ from those of the running guest. */
 void disk_links_follow_soon(Core *c, const char *name);
 

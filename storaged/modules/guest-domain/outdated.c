@@ -169,6 +169,18 @@ void outdated_note_switch(const Core *c, const Domain *d, const char *stored)
                 store(c, d->uuid, &run);
 }
 
+void outdated_note_overlays(const Core *c, const char *name, const char *uuid, const char *last)
+{
+        AUTO(freep) char *stored = domain_read_file(c, "etc", name);
+        AUTO(last_run_deinit) LastRun run = { 0 };
+
+        if (!stored || !domain_xml_lacks_overlay(stored, last))
+                return;
+        last_run_load(c, uuid, &run);
+        if (set_images(&run, stored, last) >= 0)
+                store(c, uuid, &run);
+}
+
 /* Whether one of libvirt's snapshots of the guest was taken on an outdated image. */
 static bool is_in_snapshot(const Core *c, const char *name, const LastRun *run)
 {

@@ -18,6 +18,11 @@ typedef struct StartAttempt {
  */
 void outdated_note_switch(const Core *c, const Domain *d, const char *stored);
 /*
+ * Records it if the guest has ended on an overlay above a link that its definition lacks. libvirt misses such an
+ * overlay while the definition has the plain path (disk-links.h). `last` has the disks that the guest had at its end.
+ */
+void outdated_note_overlays(const Core *c, const char *name, const char *uuid, const char *last);
+/*
  * Handles a start that storaged has refused. If it was a revert to a snapshot, records that, and schedules restoring
  * libvirt's in-memory definition from its file. `stored` is that file's text, or NULL.
  */

@@ -276,7 +276,24 @@ class Links(SnapshotCase):
         self.snapshot(guest, "add", "s3")
         self.assertEqual(self.chain(guest), ["s3", "s2", "s1"])
         self.run_on(1, f"virsh dumpxml {guest.name} > /run/listed.xml; virsh destroy {guest.name}; virsh define /run/old.xml")
-        self.refused(1, "virsh create /run/listed.xml", "lists the layers below its link")
+        self.run_on(1, f"virsh create --paused /run/listed.xml; virsh destroy {guest.name}")
+        self.snapshot(guest, "add", "s4")
+        self.refused(1, "virsh create /run/listed.xml", "can't stand for volume")
+
+    def test_libvirt_reverts_and_deletes_its_own_snapshots(self):
+        guest = self.guest(Started)
+        self.snapshot(guest, "add", "s1")
+        guest.virsh("snapshot-create-as", "inside")
+        guest.virsh("snapshot-revert", "inside --force")
+        guest.writes_on()
+        guest.assert_on_its_volume()
+        guest.virsh("snapshot-delete", "inside")
+        guest.virsh("snapshot-create-as", f"outside --disk-only --diskspec vda,file=/var/lib/libvirt/images/{guest.name}.overlay")
+        guest.virsh("destroy")
+        guest.start(1)
+        self.assertNotIn("/dev/storaged", guest.virsh("snapshot-dumpxml", "outside") + guest.virsh("dumpxml"))
+        guest.virsh("snapshot-delete", "outside")
+        self.stop_and_check(guest)
 
     def test_a_link_with_the_name_of_a_new_snapshot_is_refused(self):
         guest = self.guest(Started)

@@ -114,6 +114,8 @@ static void a_definition_needs_the_link_of_its_running_guest(void **state)
                 { DOMAIN("vda", SOURCE("/dev/other")), DOMAIN("vda", SOURCE(START)), false },
                 { DOMAIN("vda", SOURCE("/overlay") BELOW(START)), DOMAIN("vda", SOURCE("/overlay") BELOW(START)),
                   false },
+                { DOMAIN("vda", SOURCE(START)), DOMAIN("vda", SOURCE("/overlay") BELOW(START)), true },
+                { DOMAIN("vda", SOURCE(START)), DOMAIN("vda", SOURCE(LAYER_PARKING "0") BELOW(START)), false },
                 { DOMAIN("vda", SOURCE(LAYER_DETOUR START)), DOMAIN("vda", SOURCE(START)), false },
         };
 

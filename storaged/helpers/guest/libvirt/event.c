@@ -10,6 +10,7 @@
 #include "helpers/guest/libvirt/links.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
@@ -19,11 +20,12 @@ static const char *get_target(const xmlNode *disk)
 }
 
 /*
- * Lists the disk's link in answer["links"], so that the hook can create it. A guest that arrives with its memory has
- * the links of another QEMU process, which are replaced first. Returns whether they were.
+ * Lists the disk's link and the layers below it in answer["links"], for the hook to create. A guest that arrives with
+ * its memory has the links of another QEMU process, which are replaced first. Returns whether they were.
  */
 static bool note_link(xmlNode *disk, json_object *args, json_object *answer)
 {
+        AUTO(strbuf_deinit) StrBuf below = STRBUF_INIT;
         xmlNode *layer = links_find_layer(disk);
         const bool is_replaced = layer && json_get_bool(args, "arrives", false);
 
@@ -31,10 +33,14 @@ static bool note_link(xmlNode *disk, json_object *args, json_object *answer)
                 return false;
         if (is_replaced)
                 links_restart_layer(layer);
-        if (xml_child(xml_child(layer, "backingStore"), "source"))
-                JSON_SET(answer, J_BOOL01("lists-layers", true));
-        JSON_SET(json_ensure(answer, "links", json_empty_object),
-                 J_STRING(get_target(disk), xml_get(xml_child(layer, "source"), "dev")));
+        const char *link = xml_get(xml_child(layer, "source"), "dev");
+        LAYER_EACH (lower, xml_child(layer, "backingStore"))
+                strbuf_addf(&below, "%s%s", below.len > 0 ? "," : "",
+                            xml_get_either(xml_child(lower, "source"), "dev", "file") ?: "?");
+        alloc_check(strbuf_error(&below) >= 0);
+        if (layer_is_link(link))
+                JSON_SET(json_ensure(answer, "links", json_empty_object),
+                         J_VALUE(get_target(disk), JSON_OBJECT(J_STRING("link", link), J_TEXT("below", below.data))));
         return is_replaced;
 }
 

@@ -6,6 +6,7 @@
 #include "base/macro.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/definition.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/packed.h"
@@ -218,6 +219,8 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
                 if (r < 0)
                         continue;
                 xml = virDomainSnapshotGetXMLDesc(snapshot, VIR_DOMAIN_SNAPSHOT_XML_SECURE);
+                if (xml)
+                        layer_links_to_paths(xml);
                 r = xml ? json_push_unique(json_ensure(o, "snapshots", json_array), xml)
                         : domain_fail(ACTION_MSG(TO_READ_SNAPSHOT, "read a snapshot"), err);
                 if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
@@ -269,6 +272,35 @@ static int redefine_snapshots(virDomain *domain, json_object *all, int64_t curre
         JSON_EACH (xml, all)
                 TRY(redefine_snapshot(domain, json_object_get_string(xml), current == (int64_t) xml_i, err));
         return 0;
+}
+
+static int drop_links(virDomain *domain, virDomainSnapshot *snapshot, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = virDomainSnapshotGetXMLDesc(snapshot, VIR_DOMAIN_SNAPSHOT_XML_SECURE);
+
+        if (!xml)
+                return domain_fail(ACTION_MSG(TO_READ_SNAPSHOT, "read a snapshot"), err);
+        const size_t length = strlen(xml);
+
+        layer_links_to_paths(xml);
+        if (strlen(xml) == length)
+                return 0;
+        return redefine_snapshot(domain, xml, virDomainSnapshotIsCurrent(snapshot, 0) == 1, err);
+}
+
+int snapshots_drop_links(virDomain *domain, struct storaged_error *err)
+{
+        AUTO(freep) virDomainSnapshot **all = NULL;
+        const int n = virDomainListAllSnapshots(domain, &all, 0);
+        int r = n < 0 ? domain_fail(ACTION_MSG(TO_LIST_SNAPSHOTS, "list the snapshots"), err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = all[i];
+
+                if (r >= 0)
+                        r = drop_links(domain, snapshot, err);
+        }
+        return r;
 }
 
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)

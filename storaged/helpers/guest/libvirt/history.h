@@ -26,3 +26,5 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
 /* Defines the snapshots in `o`, and keeps the guest's other snapshots. */
 int snapshots_define(virDomain *domain, json_object *o, struct storaged_error *err);
+/* Replaces the links to layers (wire/image/layer-link.h) in libvirt's snapshots by the volumes' paths. */
+int snapshots_drop_links(virDomain *domain, struct storaged_error *err);

@@ -220,7 +220,7 @@ static const struct {
         bool accepts_none;
 } actions[] = {
         { "start", start },
-        { "follow-links", links_follow },
+
         { "shutdown", shut_down },
         { "kill", destroy, true },
 
@@ -298,8 +298,11 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                         return r;
                 return checkpoints_replace(domain, json_get(args, "checkpoints"), err);
         }
-        if (r >= 0 && str_eq(op, "start"))
-                TRY(links_prepare_start(domain, args, err));
+        if (str_eq(op, "add-links") || str_eq(op, "follow-links")) {
+                TRY(r);
+                TRY(links_check_stored(domain, json_get_string(args, "stored") ?: "", err));
+                return str_eq(op, "add-links") ? links_prepare_start(domain, args, err) : links_follow(domain, err);
+        }
         for (size_t i = 0; i < ELEMENTSOF(actions); i++) {
                 if (!str_eq(actions[i].name, op))
                         continue;

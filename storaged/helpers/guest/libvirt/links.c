@@ -10,6 +10,8 @@
 #include "base/macro.h"
 #include "base/message.h"
 #include "base/try.h"
+#include "helpers/guest/libvirt/history.h"
+#include "wire/domain-xml.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
@@ -57,7 +59,8 @@ void links_restart_layer(xmlNode *layer)
 {
         AUTO(freep) char *path = make_plain_path(layer), *link = make_start_link(path);
 
-        set_device(layer, link);
+        /* libvirt's snapshot that has made an overlay has the plain path by now, and only that path matches it. */
+        set_device(layer, str_eq((const char *) layer->name, "disk") ? link : path);
 }
 
 static int store_disk(virDomain *domain, xmlNode *disk, struct storaged_error *err)
@@ -67,6 +70,19 @@ static int store_disk(virDomain *domain, xmlNode *disk, struct storaged_error *e
         alloc_check(text && xmlNodeDump(text, disk->doc, disk, 0, false) >= 0);
         if (virDomainUpdateDeviceFlags(domain, (const char *) xmlBufferContent(text), VIR_DOMAIN_AFFECT_CONFIG) < 0)
                 return domain_fail(ACTION_MSG(TO_STORE_DEFINITION, "store the definition"), err);
+        return 0;
+}
+
+int links_check_stored(virDomain *domain, const char *stored, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE);
+
+        if (!xml)
+                return domain_fail(ACTION_MSG(TO_READ_DEFINITION, "read the definition"), err);
+        if (domain_xml_has_switched(stored, xml) != 0)
+                return error_set(err, -EAGAIN,
+                                 MSG(DEFINITION_DIFFERS_FROM_FILE,
+                                     "libvirt has other disks in its memory than in the file of the definition"));
         return 0;
 }
 
@@ -112,8 +128,11 @@ int links_prepare_start(virDomain *domain, json_object *args, struct storaged_er
         AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
 
         /* A saved guest starts with the definition in its saved memory. */
-        if (!json_get(args, "linked") || virDomainIsActive(domain) != 0 || virDomainHasManagedSaveImage(domain, 0) != 0)
+        if (virDomainIsActive(domain) != 0 || virDomainHasManagedSaveImage(domain, 0) != 0)
                 return 0;
+        /* libvirt's own snapshots name the plain paths, and rule out those of storaged anyway. */
+        if (virDomainSnapshotNum(domain, 0) != 0)
+                return links_follow(domain, err);
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &stored, err));
         DISK_EACH (disk, stored) {
                 if (!can_have_live_snapshots(disk) || TRY(is_on_linked_storage(disk, args)) == 0)
@@ -138,18 +157,38 @@ static const xmlNode *find_open_layer(xmlNode *live_disk, const char *path)
         return NULL;
 }
 
+/* Gives the stored disk the overlay that libvirt has not recorded, because the definition had another spelling. */
+static int adopt_overlay(virDomain *domain, xmlNode *disk, const xmlNode *live_disk, struct storaged_error *err)
+{
+        AUTO_JSON *overlay =
+                JSON_OBJECT(J_STRING("path", xml_get_either(xml_child(live_disk, "source"), "dev", "file")),
+                            J_STRING("format", xml_get(xml_child(live_disk, "driver"), "type")));
+
+        TRY(disk_xml_set_source(virDomainGetConnect(domain), disk, overlay, err));
+        return store_disk(domain, disk, err);
+}
+
+static bool is_being_reopened(const xmlNode *disk, const xmlNode *live_disk)
+{
+        const char *top = xml_get(xml_child(live_disk, "source"), "file") ?: "";
+
+        return live_disk && (layer_skip_detour(get_device(disk)) != get_device(disk) || strstr(top, LAYER_PARKING));
+}
+
 /* `live_disk` is NULL if no running guest has the disk. */
 static int follow_disk(virDomain *domain, xmlNode *disk, xmlNode *live_disk, struct storaged_error *err)
 {
+        if (is_being_reopened(disk, live_disk))
+                return 0;
         LAYER_EACH (layer, disk) {
                 AUTO(freep) char *path = make_plain_path(layer);
                 const xmlNode *open = path[0] ? find_open_layer(live_disk, path) : NULL;
                 const char *wanted = open ? get_device(open) : path;
 
-                if (live_disk && layer_skip_detour(get_device(layer)) != get_device(layer))
-                        return 0; /* the guest is reopening this disk */
                 if (!layer_is_link(get_device(layer)) && !layer_is_link(wanted))
                         continue;
+                if (layer == disk && open && open != live_disk)
+                        return adopt_overlay(domain, disk, live_disk, err);
                 if (str_eq(get_device(layer), wanted) && !xml_child(layer, "backingStore"))
                         return 0;
                 set_device(layer, wanted);
@@ -168,6 +207,8 @@ int links_follow(virDomain *domain, struct storaged_error *err)
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &stored, err));
         const bool is_running = xml_get(xmlDocGetRootElement(live), "id");
 
+        if (!is_running) /* first, because only a link in the definition makes storaged come back after a crash */
+                TRY(snapshots_drop_links(domain, err));
         DISK_EACH (disk, stored) {
                 const char *slot = xml_get(xml_child(disk, "target"), "dev");
 

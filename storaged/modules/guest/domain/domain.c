@@ -3,6 +3,7 @@
 #include "modules/guest/domain/domain.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include "base/alloc.h"
 #include "base/fs.h"
@@ -12,6 +13,9 @@
 #include "wire/domain-xml.h"
 #include "wire/error-objects.h"
 #include "wire/json-literal.h"
+
+#define KEPT_SUFFIX ".storaged"
+#define NS_PER_S UINT64_C(1000000000)
 
 static const char *const ends[] = {
         [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
@@ -36,13 +40,65 @@ void domain_deinit(Domain *d)
         json_struct_deinit(domain_fields, d);
 }
 
+static char *name_file(const Core *c, const char *top, const char *name, const char *suffix)
+{
+        return xasprintf("%s/%s/libvirt/qemu/%s.xml%s", c->paths.root, top, name, suffix);
+}
+
+/* Returns the mtime that domain_keep_time() has kept, or 0 if there is none, or if the disks have changed since. */
+static uint64_t find_kept_time(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = name_file(c, "etc", name, KEPT_SUFFIX), *before = NULL, *now = NULL;
+        AUTO(domain_disks_deinit) DomainDisks old = { 0 }, present = { 0 };
+        FsSeen seen = { 0 };
+
+        if (fs_look(path, &seen) < 0 || fs_read_file(path, DOMAIN_STATUS_MAX, &before, NULL) < 0)
+                return 0;
+        now = domain_read_file(c, "etc", name);
+        alloc_check(domain_xml_read_disks(before, &old) >= 0 && domain_xml_read_disks(now ?: "", &present) >= 0);
+        return str_eq(old.uuid, present.uuid) && domain_disks_are_same(&old, &present) ? seen.mtime_ns : 0;
+}
+
 FsSeen domain_query(const Core *c, const char *top, const char *name)
 {
-        AUTO(freep) char *path = xasprintf("%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name);
+        AUTO(freep) char *path = name_file(c, top, name, "");
         FsSeen seen = { 0 };
 
         (void) fs_look(path, &seen);
+        const uint64_t kept_ns = seen.inode != 0 && str_eq(top, "etc") ? find_kept_time(c, name) : 0;
+        if (kept_ns > 0)
+                seen.mtime_ns = kept_ns;
         return seen;
+}
+
+/* libvirt replaces the file by a new one, so a hard link keeps the old one, also across a crash. */
+int domain_keep_time(const Core *c, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *path = name_file(c, "etc", name, ""), *kept = name_file(c, "etc", name, KEPT_SUFFIX);
+
+        domain_restore_time(c, name);
+        if (link(path, kept) < 0)
+                return error_set(err, -errno, MSG(CANNOT_CREATE, "can't create %s: %s"), kept, strerror(errno));
+        return 0;
+}
+
+bool domain_has_kept_time(const Core *c, const char *name)
+{
+        AUTO(freep) char *kept = name_file(c, "etc", name, KEPT_SUFFIX);
+
+        return fs_exists(kept) > 0;
+}
+
+void domain_restore_time(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = name_file(c, "etc", name, ""), *kept = name_file(c, "etc", name, KEPT_SUFFIX);
+        const uint64_t ns = find_kept_time(c, name);
+        const struct timespec times[] = { { .tv_nsec = UTIME_OMIT },
+                                          { (time_t) (ns / NS_PER_S), (long) (ns % NS_PER_S) } };
+
+        /* After a failure the link stays, and domain_query() keeps using it. */
+        if (ns == 0 || utimensat(AT_FDCWD, path, times, 0) == 0)
+                (void) unlink(kept);
 }
 
 FsSeen domain_query_history(const Core *c, const char *folder, const char *name)
@@ -78,7 +134,7 @@ int domain_list_names(const Core *c, const char *top, StrList *ret, struct stora
 
 char *domain_read_file(const Core *c, const char *top, const char *name)
 {
-        AUTO(freep) char *path = xasprintf("%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name);
+        AUTO(freep) char *path = name_file(c, top, name, "");
         char *xml = NULL;
 
         (void) fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL);

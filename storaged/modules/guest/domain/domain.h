@@ -49,6 +49,13 @@ static inline bool domain_has_definition(const Domain *d, const char *xml)
 }
 /* Returns the file status of a domain's definition (`top` is "etc") or status file ("run"); zeros if it is missing. */
 FsSeen domain_query(const Core *c, const char *top, const char *name);
+/*
+ * The mtime of a definition is the evidence of when it was last edited. So a change that only respells its paths stands
+ * between these two calls, and does not count. The second call also tidies up after a crash.
+ */
+int domain_keep_time(const Core *c, const char *name, struct storaged_error *err);
+void domain_restore_time(const Core *c, const char *name);
+bool domain_has_kept_time(const Core *c, const char *name);
 /* Returns the file status of a domain's `folder`, which is "snapshot" or "checkpoint". */
 FsSeen domain_query_history(const Core *c, const char *folder, const char *name);
 /* Returns a file status that changes with the domain's definition, snapshots and checkpoints. */

@@ -22,7 +22,7 @@ static const JsonField fields[] = {
         JSON_STRING(Definition, warning, "warning"),
         JSON_TREE(Definition, closed, "closed"),
         JSON_TREE(Definition, links, "links"),
-        JSON_BOOL(Definition, lists_layers, "lists-layers"),
+
         { 0 },
 };
 
@@ -109,6 +109,8 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
 {
         if (!disk->is_drive || disk->is_cdrom || !disk->has_fixed_chain)
                 return 0;
+        if (json_get(json_get(d->links, disk->slot ?: ""), "below"))
+                return 0; /* the storage checks these layers when it creates their links */
         for (const DiskRef *n = disk; n; n = get_layer_below(&d->guest, n)) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *name = get_file_name(n);
@@ -257,10 +259,6 @@ static bool writes_to_template(Job *j, const DiskRef *disk)
 
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err)
 {
-        if (d->lists_layers)
-                return error_set(err, -EINVAL,
-                                 "a disk lists the layers below its link in " LAYER_LINKS
-                                 "/, which may be outdated: give it the path from `pvesm path`, and no <backingStore>");
         if (d->unknown_pool)
                 return error_set(err, -ENOENT, "can't tell where its disks are: libvirt has no definition of pool '%s'",
                                  d->unknown_pool);
@@ -292,7 +290,7 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
  */
 static const char *find_link(const Definition *d, const DiskRef *drive)
 {
-        const char *listed = json_get_string(d->links, drive->slot ?: "");
+        const char *listed = json_get_string(json_get(d->links, drive->slot ?: ""), "link");
 
         for (const DiskRef *n = drive; n && !listed; n = get_layer_below(&d->guest, n))
                 if (layer_is_link(n->path ?: ""))
@@ -300,7 +298,7 @@ static const char *find_link(const Definition *d, const DiskRef *drive)
         return listed;
 }
 
-static int prepare_link(Job *j, const char *link, struct storaged_error *err)
+static int prepare_link(Job *j, const char *link, const char *below, struct storaged_error *err)
 {
         AUTO(disk_ref_deinit) DiskRef volume = { 0 };
         AUTO(freep) char *path = xstrdup(link);
@@ -314,7 +312,7 @@ static int prepare_link(Job *j, const char *link, struct storaged_error *err)
                                      "the link %s stands for %s, which is on no storage of this node: give the disk "
                                      "that path"),
                                  link, path);
-        return job_disk_links_prepare(j, volume.volid, layer_skip_detour(link), err);
+        return job_disk_links_prepare(j, volume.volid, layer_skip_detour(link), below, err);
 }
 
 int job_definition_prepare_links(Job *j, const Definition *d, struct storaged_error *err)
@@ -323,7 +321,7 @@ int job_definition_prepare_links(Job *j, const Definition *d, struct storaged_er
                 const char *link = disk_ref_is_drive(n) ? find_link(d, n) : NULL;
 
                 if (link)
-                        TRY(prepare_link(j, link, err));
+                        TRY(prepare_link(j, link, json_get_string(json_get(d->links, n->slot ?: ""), "below"), err));
         }
         return 0;
 }

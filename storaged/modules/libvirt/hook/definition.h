@@ -13,8 +13,8 @@ typedef struct Definition {
         char *unknown_pool;  /* a pool that a disk names, and that libvirt does not define; or NULL */
         char *warning;       /* a warning for the hook to log; or NULL */
         json_object *closed; /* the disks whose list of layers is complete, as keys */
-        json_object *links; /* for each disk that has a link to a layer (wire/image/layer-link.h), that link; or NULL */
-        bool lists_layers;  /* a disk lists layers below its link */
+        /* {SLOT: {"link", "below"?}} for the disks that have a link to a layer (wire/image/layer-link.h); or NULL */
+        json_object *links;
 } Definition;
 
 void definition_deinit(Definition *d);

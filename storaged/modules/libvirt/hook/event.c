@@ -88,6 +88,8 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
                 outdated_note_refusal(c, &start, e->stored_disks);
                 return 0;
         }
+        if (e->operation == HOOK_STOPPED && e->xml)
+                outdated_note_overlays(c, e->name, e->uuid, e->xml);
         if (str_eq(e->job, "migration out") && str_eq(e->phase, "confirm3"))
                 return note_departure(c, e, err);
         TRY(saved_load(c, e->uuid, &s, err));
