@@ -8,9 +8,10 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/blockdev.h"
 #include "base/try.h"
 #include "wire/json-rows.h"
+
+#define ALIGNMENT 4096u
 
 typedef struct Place {
         const char *lv, *device;
@@ -93,6 +94,25 @@ const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_off
         return places_find(p, lv, 0, ret_offset, ret_bytes);
 }
 
+static ssize_t read_direct(const char *device, void *buf, size_t n, uint64_t at)
+{
+        AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
+        size_t skip = (size_t) (at % ALIGNMENT), size = roundup(skip + n, ALIGNMENT);
+        AUTO(freep) void *window = NULL;
+        ssize_t k;
+
+        if (fd < 0)
+                return -errno;
+        if (posix_memalign(&window, ALIGNMENT, size) != 0)
+                return -ENOMEM;
+        k = TEMP_FAILURE_RETRY(pread(fd, window, size, (off_t) (at - skip)));
+        if (k < 0)
+                return -errno;
+        n = (size_t) k > skip ? MIN(n, (size_t) k - skip) : 0;
+        memcpy(buf, (char *) window + skip, n);
+        return (ssize_t) n;
+}
+
 typedef struct Reader {
         const Lvm *l;
         const Places *places;
@@ -114,13 +134,13 @@ static ssize_t read_bytes(void *userdata, void *buf, size_t n, uint64_t offset)
 
                 if (result < 0)
                         return result;
-                return blockdev_read_direct(path, buf, n, offset);
+                return read_direct(path, buf, n, offset);
         }
         p = bsearch(&key, r->places->items, r->places->n, sizeof(key), compare_places);
         if (!p)
                 return offset == 0 ? -ENXIO : 0;
         offset -= p->offset;
-        return blockdev_read_direct(p->device, buf, (size_t) MIN(n, p->bytes - offset), p->at + offset);
+        return read_direct(p->device, buf, (size_t) MIN(n, p->bytes - offset), p->at + offset);
 }
 
 int places_read_header(const Lvm *l, const Places *p, const char *lv, ImageInfo *ret)

@@ -6,35 +6,9 @@
 #include <linux/fs.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
-#include <sys/param.h>
-#include <unistd.h>
 
 #include <storaged/cleanup.h>
-
-#define BLOCKDEV_ALIGNMENT 4096u
-
-/* Reads up to n bytes from the storage, and not from the page cache. Returns their number, or -errno. */
-static inline ssize_t blockdev_read_direct(const char *device, void *buf, size_t n, uint64_t at)
-{
-        AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
-        size_t skip = (size_t) (at % BLOCKDEV_ALIGNMENT), size = roundup(skip + n, BLOCKDEV_ALIGNMENT);
-        AUTO(freep) void *window = NULL;
-        ssize_t k;
-
-        if (fd < 0)
-                return -errno;
-        if (posix_memalign(&window, BLOCKDEV_ALIGNMENT, size) != 0)
-                return -ENOMEM;
-        k = TEMP_FAILURE_RETRY(pread(fd, window, size, (off_t) (at - skip)));
-        if (k < 0)
-                return -errno;
-        n = (size_t) k > skip ? MIN(n, (size_t) k - skip) : 0;
-        memcpy(buf, (char *) window + skip, n);
-        return (ssize_t) n;
-}
 
 /* Sets or clears the device's read-only flag, which the kernel keeps until the device is removed. */
 static inline int blockdev_set_read_only(const char *device, bool is_read_only)

@@ -247,7 +247,7 @@ class Thin(Volume):
         if self.entry_kib:
             refusal = self.guest.qmp("human-monitor-command", command_line=f'qemu-io top "reopen -o l2-cache-entry-size={self.entry_kib}k"')
             assert not refusal, refusal
-        entries = self.layout.cluster // (self.entry_kib << 10 or self.layout.cache_entry)
+        entries = self.layout.cluster // (self.entry_kib << 10 or self.layout.cluster)
         for first in range(entries):  # loads the tables
             self.guest.load("read", range(first * self.layout.table_coverage // entries, self.size, self.layout.table_coverage))
 

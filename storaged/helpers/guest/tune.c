@@ -105,10 +105,8 @@ static void add_drive(Tuning *t, json_object *disks, json_object *nodes, json_ob
                 /* Only the nodes that a live snapshot has opened lack the options of the command line. */
                 if (own_options)
                         layer.own_options = str_skip(layer.node, STACK_NODE_PREFIX) ? own_options : "";
-                if (layer.device[0] || tuning_find_disk(disks, find_path(nodes, stats), layer.device)) {
-                        tuning_read_tables(find_path(nodes, stats), &layer);
+                if (layer.device[0] || tuning_find_disk(disks, find_path(nodes, stats), layer.device))
                         VEC_APPEND(&t->layers, layer);
-                }
                 layer.depth++;
         }
 }

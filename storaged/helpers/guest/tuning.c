@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
-#include "base/blockdev.h"
 #include "base/fs.h"
 #include "base/procfs.h"
 #include "wire/image/image.h"
@@ -18,7 +17,6 @@
 #include "wire/json-literal.h"
 
 #define CGROUP_FILE_MAX 65536
-#define L1_BYTES_MAX (1u << 20)
 
 void tuning_deinit(Tuning *t)
 {
@@ -52,34 +50,6 @@ void tuning_read_cluster(json_object *node, TuningLayer *layer)
 static bool is_file(const TuningLayer *layer)
 {
         return layer->device[0] == L2_CACHE_FILE_PREFIX;
-}
-
-/* Whether the layer is so large that storaged may have given it large clusters. */
-static bool is_large(const TuningLayer *layer)
-{
-        return layer->bytes > LAYOUT_SMALL_DISK_MAX && !is_file(layer);
-}
-
-static ssize_t read_device(void *path, void *buf, size_t n, uint64_t offset)
-{
-        return blockdev_read_direct(path, buf, n, offset);
-}
-
-void tuning_read_tables(const char *path, TuningLayer *layer)
-{
-        AUTO(freep) void *l1 = NULL;
-        ImageInfo image;
-
-        layer->has_all_tables = false;
-        if (layer->depth > 0 || !is_large(layer) || image_qcow2_read(read_device, (void *) path, &image) < 0)
-                return;
-        layer->table_bytes = image.cluster_bytes;
-        if (image.cluster_bytes <= L2_CACHE_ENTRY || image.l1_bytes > L1_BYTES_MAX)
-                return;
-        l1 = xcalloc(1, L1_BYTES_MAX);
-        if (blockdev_read_direct(path, l1, image.l1_bytes, image.l1_offset) == (ssize_t) image.l1_bytes)
-                layer->has_all_tables = l2_cache_has_all_tables(MAX(image.bytes, layer->bytes), image.cluster_bytes, l1,
-                                                                image.l1_bytes);
 }
 
 static uint64_t read_cgroup_limit(const char *cgroup)
@@ -130,18 +100,14 @@ static L2CacheRequest *share_memory(const Tuning *t)
         return requests;
 }
 
-bool tuning_needs_clusters(const Tuning *t)
+bool tuning_has_memory(const Tuning *t)
 {
         AUTO(freep) L2CacheRequest *requests = share_memory(t);
 
-        for (size_t i = 0; i < t->layers.n; i++) {
-                const TuningLayer *layer = &t->layers.items[i];
-                const bool lacks_table_size = is_large(layer) && !layer->own_options && layer->table_bytes == 0;
-
-                if (!requests[i].is_granted || is_file(layer) || lacks_table_size)
-                        return true;
-        }
-        return false;
+        for (size_t i = 0; i < t->layers.n; i++)
+                if (!requests[i].is_granted || is_file(&t->layers.items[i]))
+                        return false;
+        return true;
 }
 
 /* Returns a hash of the disk's layers and of the decisions about them, or 0 if the guest does not use the disk. */
@@ -155,8 +121,8 @@ static uint64_t make_fingerprint(const Tuning *t, const L2CacheRequest *requests
 
                 if (!str_eq(layer->device, device))
                         continue;
-                text = xasprintf("%s %u %" PRIu64 " %d %d;", layer->node, layer->depth, layer->bytes,
-                                 requests[i].is_granted, layer->has_all_tables);
+                text = xasprintf("%s %u %" PRIu64 " %d;", layer->node, layer->depth, layer->bytes,
+                                 requests[i].is_granted);
                 for (const char *c = text; *c; c++)
                         hash = hash * 131 + (unsigned char) *c;
         }
@@ -172,40 +138,25 @@ static int reopen_layer(const Tuning *t, const TuningLayer *layer, const char *o
         return t->run(t->monitor, line, err);
 }
 
-/*
- * Returns the size of the entries of the layer's cache, or 0 to leave it to QEMU. A flush writes each changed entry
- * whole, so parts of large tables are faster. But with such parts, QEMU loses data after it has failed to allocate a
- * table (decision 0076).
- */
-static uint64_t choose_entry(const TuningLayer *layer, bool has_small_cache)
-{
-        if (has_small_cache)
-                return layer->depth == 0 ? layer->table_bytes : 0;
-        if (layer->has_all_tables)
-                return L2_CACHE_ENTRY;
-        /* QEMU would choose whole tables, too, but it keeps the size that the layer has got earlier. */
-        return is_large(layer) ? layer->table_bytes : 0;
-}
-
 static int tune_layer(const Tuning *t, const TuningLayer *layer, bool is_granted, struct storaged_error *err)
 {
-        const bool has_small_cache = !is_granted || is_file(layer);
-        const bool has_large_tables = is_large(layer) && layer->table_bytes > L2_CACHE_ENTRY;
-        const uint64_t entry = choose_entry(layer, has_small_cache);
         AUTO(freep) char *options = NULL;
 
         if (layer->own_options)
                 return layer->own_options[0] ? reopen_layer(t, layer, layer->own_options, err) : 0;
-        if (l2_cache_get_extra(layer->bytes, layer->cluster) == 0 || (is_file(layer) && entry == 0))
+        if (l2_cache_get_extra(layer->bytes, layer->cluster) == 0 || (is_granted && layer->has_full_cache))
                 return 0;
-        if (is_granted && layer->has_full_cache && !has_large_tables)
+        /* With a cache that is too small, QEMU caches parts of tables, and can then lose writes (decision 0076). */
+        const bool has_small_cache = !is_granted || is_file(layer);
+        if (has_small_cache && layer->depth == 0 && layer->table_bytes > 0) {
+                options = xasprintf("l2-cache-size=%" PRIu64 ",l2-cache-entry-size=%" PRIu64, L2_CACHE_DEFAULT,
+                                    layer->table_bytes);
+                return reopen_layer(t, layer, options, err);
+        }
+        if (is_file(layer))
                 return 0;
         /* A layer beyond the memory limit is reopened too, because a snapshot or move may have enlarged its cache. */
-        const uint64_t size = has_small_cache ? L2_CACHE_DEFAULT : IMAGE_L2_CACHE_MAX;
-        if (entry > 0)
-                options = xasprintf("l2-cache-size=%" PRIu64 ",l2-cache-entry-size=%" PRIu64, size, entry);
-        else
-                options = xasprintf("l2-cache-size=%" PRIu64, size);
+        options = xasprintf("l2-cache-size=%" PRIu64, is_granted ? IMAGE_L2_CACHE_MAX : L2_CACHE_DEFAULT);
         return reopen_layer(t, layer, options, err);
 }
 

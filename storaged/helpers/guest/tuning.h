@@ -26,7 +26,6 @@ typedef struct TuningLayer {
         const char *detect_zeroes; /* the setting that a reopen has to repeat, or NULL */
         const char *own_options;   /* the administrator's cache options, or NULL; "" if the node already has them */
         bool has_full_cache;       /* the layer is known to have a cache for all its tables */
-        bool has_all_tables;       /* a top layer with large clusters, in which no write has to allocate a table */
 } TuningLayer;
 
 typedef struct Tuning {
@@ -45,9 +44,7 @@ bool tuning_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);
 bool tuning_find_disk(json_object *disks, const char *path, char ret[static GUEST_DEVICE_SIZE]);
 /* Takes the cluster size from a row of query-named-block-nodes. `node` may be NULL. */
 void tuning_read_cluster(json_object *node, TuningLayer *layer);
-/* Reads from a large top layer's device at `path` how large its tables are, and whether it has all of them. */
-void tuning_read_tables(const char *path, TuningLayer *layer);
-/* Whether tuning_apply() needs the cluster sizes that only QEMU's monitor tells. */
-bool tuning_needs_clusters(const Tuning *t);
+/* Whether the caches of all layers fit into the memory limit. */
+bool tuning_has_memory(const Tuning *t);
 /* Reopens the layers of the changed disks. Returns the operation's answer. */
 json_object *tuning_apply(const Tuning *t, json_object *disks);

@@ -4,7 +4,6 @@
 
 #include <sys/param.h>
 
-#include "wire/image/l2-cache.h"
 #include "wire/image/layout.h"
 
 #define WRITES_IN_FLIGHT 128
@@ -319,12 +318,6 @@ bool thin_tuning_is_due(const ThinTuning *t, uint64_t now)
         return !t->is_running && now >= t->next_usec && (t->has_io || t->pause_usec < TUNING_INTERVAL_USEC);
 }
 
-void thin_tuning_note_io(ThinTuning *t, bool was_read, bool was_written)
-{
-        t->has_io |= was_written || (was_read && !t->has_own_reads);
-        t->has_own_reads = false;
-}
-
 void thin_tuning_note_limit(ThinTuning *t, uint64_t limit, uint64_t now)
 {
         if (t->limit > 0 && limit != t->limit)
@@ -334,9 +327,7 @@ void thin_tuning_note_limit(ThinTuning *t, uint64_t limit, uint64_t now)
 
 bool thin_tuning_is_urgent(const ThinTuning *t, const ThinFill *f, const ThinPace *p, uint64_t now)
 {
-        const bool may_cache_parts = f->cluster > L2_CACHE_ENTRY;
-
-        if (!may_cache_parts || t->is_running || now < t->checked_usec + TUNING_URGENT_INTERVAL_USEC)
+        if (t->is_running || now < t->checked_usec + TUNING_URGENT_INTERVAL_USEC)
                 return false;
         return now < t->resize_end_usec || (t->has_io && thin_is_urgent(f, p));
 }
@@ -356,6 +347,5 @@ void thin_tuning_finish(ThinTuning *t, uint64_t fingerprint, uint64_t now)
                             .resize_end_usec = t->resize_end_usec,
                             .checked_usec = now,
                             .next_usec = now + TUNING_INTERVAL_USEC,
-                            .pause_usec = TUNING_INTERVAL_USEC,
-                            .has_own_reads = true };
+                            .pause_usec = TUNING_INTERVAL_USEC };
 }

@@ -124,20 +124,17 @@ typedef struct ThinTuning {
         uint64_t limit;           /* the device's maximum size as LVM records it; a resize changes it */
         uint64_t resize_end_usec; /* until then, the disk counts as being resized */
         unsigned n_failures;
-        bool has_io;        /* the device has completed a request since the last check */
-        bool has_own_reads; /* the next counters include the reads of the last check */
+        bool has_io; /* the device has completed a request since the last check */
         bool is_running;
 } ThinTuning;
 
 /* A postponed check is repeated for about a minute. After that, only a disk with I/O is checked, once a minute. */
 bool thin_tuning_is_due(const ThinTuning *t, uint64_t now);
-/* Notes what the device's counters have shown since they were last read. */
-void thin_tuning_note_io(ThinTuning *t, bool was_read, bool was_written);
 void thin_tuning_note_limit(ThinTuning *t, uint64_t limit, uint64_t now);
 /*
- * Whether the disk is checked at once, because QEMU may cache parts of its tables. That is unsafe if the image has been
- * enlarged, and a write then fails (decision 0076). So such a disk is checked each second while storaged resizes it,
- * and while it is near the end of its device, because other programs resize it without notice.
+ * Whether the disk is checked at once, because it may have outgrown its cache. That is unsafe if a write then fails
+ * (decision 0076). So a disk is checked each second while storaged resizes it, and while it is near the end of its
+ * device, because other programs resize it without notice.
  */
 bool thin_tuning_is_urgent(const ThinTuning *t, const ThinFill *f, const ThinPace *p, uint64_t now);
 void thin_tuning_postpone(ThinTuning *t, uint64_t now);

@@ -147,7 +147,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 
         if (!has_user && may_be_used)
                 thin_search_guests(c);
-        thin_tuning_note_io(&d->tuning, d->is_counted && may_be_used, was_written);
+        d->tuning.has_io |= d->is_counted && may_be_used;
         d->fill.rate = thin_fade_rate(d->fill.rate, usec);
         if (has_user && was_written) {
                 uint64_t bytes = (stats[STAT_SECTORS_WRITTEN] - d->n_sectors) * SECTOR;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Sizes QEMU's caches of L2 tables. A layer gets a cache for all its tables, or keeps the default. Sizes in between are
- * avoided, because QEMU then splits the cache into entries of 4 KiB, and searches all of them on every miss.
+ * avoided, because QEMU then splits the cache into small entries, and searches all of them on every miss.
  */
 #include "wire/image/l2-cache.h"
 
-#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,9 +12,6 @@
 #include <xxhash.h>
 
 #include "wire/image/layout.h"
-
-/* In an L1 entry: the table exists, and no internal snapshot shares it. */
-#define L1_IS_WRITABLE (UINT64_C(1) << 63)
 
 uint64_t l2_cache_get_size(uint64_t image_bytes, uint64_t cluster)
 {
@@ -51,21 +47,6 @@ void l2_cache_grant(L2CacheRequest *requests, size_t n, uint64_t budget)
                         if (requests[i].is_granted)
                                 budget -= extra;
                 }
-}
-
-bool l2_cache_has_all_tables(uint64_t image_bytes, uint64_t cluster, const void *l1, size_t l1_bytes)
-{
-        const uint64_t n_tables = layout_get_tables_size(cluster, image_bytes) / cluster;
-        uint64_t entry;
-
-        if (n_tables > l1_bytes / sizeof(entry))
-                return false;
-        for (size_t i = 0; i < n_tables; i++) {
-                memcpy(&entry, (const char *) l1 + i * sizeof(entry), sizeof(entry));
-                if (!(be64toh(entry) & L1_IS_WRITABLE))
-                        return false;
-        }
-        return true;
 }
 
 void l2_cache_name_file(const char *path, char ret[static L2_CACHE_NAME_SIZE])

@@ -8,8 +8,6 @@
 #define L2_CACHE_DEFAULT (UINT64_C(32) << 20)  /* QEMU's own limit for each layer */
 #define L2_CACHE_GUEST_MAX (UINT64_C(4) << 30) /* the most that storaged adds to these limits for one guest */
 
-#define L2_CACHE_ENTRY (UINT64_C(128) << 10) /* the part of a larger table that QEMU loads and writes at once */
-
 /* In place of a cluster size. The results then hold for the layout with the most tables, and suffice for any other. */
 #define L2_CACHE_ANY_CLUSTER 0
 
@@ -28,11 +26,6 @@ uint64_t l2_cache_get_extra(uint64_t image_bytes, uint64_t cluster);
 uint64_t l2_cache_get_budget(uint64_t node_memory, uint64_t guest_memory, uint64_t limit);
 /* Sets `is_granted` for the layers that fit into the budget. Upper layers go first, as every request passes them. */
 void l2_cache_grant(L2CacheRequest *requests, size_t n, uint64_t budget);
-/*
- * Whether QEMU can write to every part of an image with subclusters without allocating an L2 table. `l1` is the image's
- * L1 table, of `l1_bytes`. Only then may QEMU cache parts of tables (decision 0076).
- */
-bool l2_cache_has_all_tables(uint64_t image_bytes, uint64_t cluster, const void *l1, size_t l1_bytes);
 
 #define L2_CACHE_FILE_PREFIX 'f'
 #define L2_CACHE_NAME_SIZE 18

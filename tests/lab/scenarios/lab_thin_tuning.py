@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Guests cache all tables of a large thin disk without a setting: after their start, a snapshot and a migration (decision 0112)."""
 import itertools
+import re
 
 from tests.lab.labkit import libvirt
 from tests.lib.base.harness import main, wait_until
-from tests.lib.lab.labthin import CLUSTER, NO_GROWTH, PATIENCE, ThinCase
+from tests.lib.lab.labthin import CLUSTER, PATIENCE, ThinCase
 
 BEFORE_THE_NEXT_CHECK = 20  # seconds; the routine check of a disk's cache comes once a minute
 FULL, PARTIAL = 128, 4  # KiB: QEMU loads whole tables only into a cache that has room for all of them
@@ -65,30 +66,6 @@ class Tuning(ThinCase):
         self.wait_for_caches(guest, [PARTIAL] * 2)
         guest.finish()
 
-    def start_with_large_tables(self, vmid):
-        """Returns a guest whose QEMU caches its tables of 256 KiB in parts. Its volume has 288 MiB, of which they take 69."""
-        self.run_on(1, "pvesm set ibm --thin-step 144")
-        self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
-        guest = self.filler(vmid, 1, size="1100G")
-        guest.start(1)
-        guest.wait_done()
-        self.wait_for_caches(guest, [FULL])
-        return guest
-
-    def test_large_tables_are_cached_whole_after_a_resize(self):
-        guest = self.start_with_large_tables(103)
-        self.run_on(1, f"pvesm resize {guest.volume} 1200G")
-        self.within(BEFORE_THE_NEXT_CHECK, lambda: self.wait_for_caches(guest, [2 * FULL]), "whole tables")
-        guest.finish()
-
-    def test_another_programs_resize_is_noticed_before_the_volume_is_full(self):
-        self.restart(1, NO_GROWTH)
-        guest = self.start_with_large_tables(104)
-        guest.qmp("block_resize", device="virtio0", size=1200 << 30)
-        guest.qmp("human-monitor-command", **{"command-line": 'qemu-io virtio0 "write -q -P 1 1000G 160M"'})
-        self.within(BEFORE_THE_NEXT_CHECK, lambda: self.wait_for_caches(guest, [2 * FULL]), "whole tables")
-        guest.finish()
-
     def test_under_libvirt(self):
         libvirt.up(self.lab)
         guest = self.filler(102, 1, size="260G")
@@ -99,6 +76,16 @@ class Tuning(ThinCase):
         self.wait_for_caches(guest, [FULL] * 2, is_libvirt=True)
         self.run_on(1, f"pvesm snapshot remove {guest.volume} first")
         self.wait_for_caches(guest, [FULL], is_libvirt=True)
+
+    def test_a_disk_that_outgrows_the_cache_of_its_xml_is_tuned_at_once(self):
+        libvirt.up(self.lab)
+        guest = self.filler(103, 1, size="260G")
+        cache = re.search("<metadata_cache>.*</metadata_cache>", self.run_on(1, f"pvesm guest disk-xml {guest.volume}"), re.S)[0]
+        self.run_on(1, f"virsh -q create {guest.domain(cache=cache)}")
+        self.addCleanup(self.run_on, 1, f"virsh destroy {guest.name}")
+        self.wait_for_caches(guest, [FULL], is_libvirt=True)
+        self.run_on(1, f"pvesm resize {guest.volume} 400G")
+        self.within(BEFORE_THE_NEXT_CHECK, lambda: self.wait_for_caches(guest, [FULL], is_libvirt=True), "whole tables")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "lvm/share.h"
-#include "wire/image/l2-cache.h"
 #include "wire/image/layout.h"
 
 int main(int argc, char **argv)
@@ -28,8 +27,8 @@ int main(int argc, char **argv)
                 cluster = layout_choose_cluster(bytes);
         layout_print_options(cluster, options);
         printf("{\"cluster\":%" PRIu64 ",\"options\":\"%s\",\"table_coverage\":%" PRIu64 ",\"full_size\":%" PRIu64
-               ",\"cache_entry\":%" PRIu64 ",\"has_tables\":%d}\n",
+               ",\"has_tables\":%d}\n",
                cluster, options, layout_get_table_coverage(cluster), layout_get_full_size(cluster, bytes),
-               L2_CACHE_ENTRY, share_for_tables(cluster, bytes, (uint64_t) THIN_STEP_DEFAULT_MIB << 20) > 0);
+               share_for_tables(cluster, bytes, (uint64_t) THIN_STEP_DEFAULT_MIB << 20) > 0);
         return 0;
 }

@@ -132,14 +132,14 @@ class Filler:
                             f" -qmp unix:{run}.qmp,server=on,wait=off -trace runstate_set -D {run}.log -pidfile {run}.pid -daemonize {more}")
         self.n = self.n or n
 
-    def domain(self, driver=""):
-        """The same guest for libvirt: the path of its definition. `driver`: more attributes of its disk."""
+    def domain(self, driver="", cache=""):
+        """The same guest for libvirt: the path of its definition. `driver` has more attributes of its disk, and `cache` its <metadata_cache>."""
         (self.share / f"{self.name}.xml").write_text(f"""<domain type='qemu'>
             <name>{self.name}</name><memory unit='MiB'>16</memory>
             <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os>
             <devices>
               <disk type='file' device='floppy'><driver type='raw'/><source file='/share/{self.name}.img'/><target dev='fda'/><readonly/></disk>
-              <disk type='block'><driver type='qcow2' cache='none' {driver}/><source dev='{self.disk}'/><target dev='vda'/></disk>
+              <disk type='block'><driver type='qcow2' cache='none' {driver}>{cache}</driver><source dev='{self.disk}'/><target dev='vda'/></disk>
               <serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>
               <controller type='scsi' model='virtio-scsi'/><controller type='usb' model='none'/><memballoon model='none'/>
             </devices></domain>""")

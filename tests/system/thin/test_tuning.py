@@ -148,16 +148,6 @@ class Qemu(TuningCase):
         top = self.huge_disk()
         self.assertEqual(self.with_drive(top).tune(top)["uncached"], 0)
 
-    def test_a_flush_writes_only_a_part_of_a_large_table(self):
-        top = self.disk(size=LARGE)
-        guest = self.with_drive(top)
-        guest.tune(top)
-        guest.load("flush", [0])
-        before = top.counters()[1]
-        guest.load("flush", [1 << 20])
-        subcluster, reference_counts = LARGE_TABLE // 32, LARGE_TABLE
-        self.assertEqual(top.counters()[1] - before, subcluster + reference_counts + FULL)
-
     def write_after_a_full_device(self, guest, device, without_table):
         """QEMU fails to allocate a table at the end of the device. Then it gets space, and writes on without a flush (decision 0076)."""
         guest.load("flush", [0])
@@ -171,17 +161,13 @@ class Qemu(TuningCase):
         guest.load("verify", [block])
 
     def test_a_resume_without_a_flush_loses_nothing_after_a_resize(self):
+        """The helper does not run again, as when storaged is stopped."""
         top = self.disk(size=LARGE)
         guest = self.with_drive(top)
-        fingerprint = guest.tune(top)["fingerprint"]
-        self.assertEqual(self.caches(guest, top), [FULL])
+        guest.tune(top)
         guest.qmp("block_resize", device="top", size=LARGE + 4 * GiB)
-        fingerprint = guest.tune(top, fingerprint)["fingerprint"]
         self.write_after_a_full_device(guest, top, LARGE)
         self.assertEqual(self.caches(guest, top), [LARGE_TABLE])
-        guest.load("flush", [LARGE])  # now the disk has all its tables again
-        guest.tune(top, fingerprint)
-        self.assertEqual(self.caches(guest, top), [FULL])
 
     def test_a_resume_without_a_flush_loses_nothing_on_a_disk_without_tables(self):
         top = LoopDevice(self.tmp, 2 * GiB)
@@ -194,21 +180,9 @@ class Qemu(TuningCase):
     def test_a_resume_without_a_flush_loses_nothing_after_an_internal_snapshot(self):
         top = self.disk(size=LARGE)
         guest = self.with_drive(top)
-        fingerprint = guest.tune(top)["fingerprint"]
-        guest.qmp("blockdev-snapshot-internal-sync", device="top", name="inside")
-        guest.tune(top, fingerprint)
-        self.write_after_a_full_device(guest, top, 8 * GiB)
-
-    def test_a_snapshots_layer_gets_whole_tables_again(self):
-        """A merge may enlarge that layer."""
-        base = self.disk(size=LARGE)
-        top = self.disk(base, LARGE)
-        guest = self.guest("-blockdev", json.dumps(proxmox_layer(base, "base", **{"node-name": "top"})))
-        guest.tune(base)
-        guest.qmp("blockdev-add", **proxmox_layer(top, "new", backing=None))
-        guest.qmp("blockdev-snapshot", node="top", overlay="fnew")
         guest.tune(top)
-        self.assertEqual(self.caches(guest, top, base), [FULL, LARGE_TABLE])
+        guest.qmp("blockdev-snapshot-internal-sync", device="top", name="inside")
+        self.write_after_a_full_device(guest, top, 8 * GiB)
 
     def test_paused_and_migrating_guests_are_left_alone(self):
         top = self.disk()
@@ -307,15 +281,6 @@ class Libvirt(TuningCase):
         self.assertEqual(self.caches(top), [PARTIAL])
         self.tune(top, fingerprint)
         self.assertEqual(self.caches(top), [FULL])
-
-    def test_large_tables_are_cached_in_parts_until_the_disk_is_enlarged(self):
-        top = self.disk(size=LARGE)
-        self.start(self.call("new-disk", path=top.path, format="qcow2", disk="vda", size=LARGE))
-        self.tune(top)
-        self.assertEqual(self.caches(top), [FULL])
-        self.virsh("blockresize", "g", "vda", "1104G")
-        self.tune(top)  # as after a restart of storaged, which does not know what it has set
-        self.assertEqual(self.caches(top), [LARGE_TABLE])
 
     def test_an_existing_guest_is_tuned_and_libvirts_jobs_still_work(self):
         base = self.disk()

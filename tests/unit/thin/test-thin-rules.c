@@ -427,22 +427,7 @@ static void an_idle_guest_is_not_asked_for_ever_to_tune_its_disk(void **state)
         assert_true(thin_tuning_is_due(&t, hour + 60 * USEC_PER_SEC));
 }
 
-static void the_reads_of_a_check_do_not_cause_the_next_one(void **state)
-{
-        ThinTuning t = { 0 };
-
-        (void) state;
-        thin_tuning_finish(&t, 1, 0);
-        thin_tuning_note_io(&t, true, false);
-        assert_false(t.has_io);
-        thin_tuning_note_io(&t, true, false);
-        assert_true(t.has_io);
-        thin_tuning_finish(&t, 1, 0);
-        thin_tuning_note_io(&t, true, true);
-        assert_true(t.has_io);
-}
-
-static void large_tables_are_checked_before_a_write_can_fail(void **state)
+static void the_cache_is_checked_before_a_write_can_fail(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 4096 * GIB, .end = GIB, .cluster = 256 << 10 };
         ThinTuning t = { 0 };
@@ -456,12 +441,9 @@ static void large_tables_are_checked_before_a_write_can_fail(void **state)
         assert_false(thin_tuning_is_urgent(&t, &f, &pace, USEC_PER_SEC - 1));
         t.has_io = false;
         assert_false(thin_tuning_is_urgent(&t, &f, &pace, USEC_PER_SEC));
-        t.has_io = true;
-        f.cluster = 128 << 10;
-        assert_false(thin_tuning_is_urgent(&t, &f, &pace, USEC_PER_SEC));
 }
 
-static void large_tables_are_checked_each_second_during_a_resize(void **state)
+static void the_cache_is_checked_each_second_during_a_resize(void **state)
 {
         const ThinFill f = { .size = 2 * GIB, .limit = 4096 * GIB, .cluster = 256 << 10 };
         ThinTuning t = { 0 };
@@ -477,19 +459,6 @@ static void large_tables_are_checked_each_second_during_a_resize(void **state)
                 thin_tuning_finish(&t, 1, second * USEC_PER_SEC);
         }
         assert_int_equal(n_checks, 10);
-}
-
-static void a_missing_or_shared_table_is_found(void **state)
-{
-        const uint64_t cluster = 256 << 10, coverage = 4 * GIB;
-        uint8_t l1[3][8] = { { 0x80, 0, 0, 0, 0, 4 }, { 0x80, 0, 0, 0, 0, 8 } };
-
-        (void) state;
-        assert_true(l2_cache_has_all_tables(2 * coverage, cluster, l1, sizeof(l1)));
-        assert_false(l2_cache_has_all_tables(2 * coverage + 512, cluster, l1, sizeof(l1)));
-        assert_false(l2_cache_has_all_tables(2 * coverage, cluster, l1, sizeof(l1[0])));
-        l1[0][0] = 0; /* an internal snapshot shares the table */
-        assert_false(l2_cache_has_all_tables(2 * coverage, cluster, l1, sizeof(l1)));
 }
 
 static void a_writer_that_cannot_wait_gets_room_ahead_of_its_writes(void **state)
@@ -529,10 +498,8 @@ int main(void)
                 cmocka_unit_test(a_burst_causes_one_small_extension),
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
-                cmocka_unit_test(the_reads_of_a_check_do_not_cause_the_next_one),
-                cmocka_unit_test(large_tables_are_checked_before_a_write_can_fail),
-                cmocka_unit_test(large_tables_are_checked_each_second_during_a_resize),
-                cmocka_unit_test(a_missing_or_shared_table_is_found),
+                cmocka_unit_test(the_cache_is_checked_before_a_write_can_fail),
+                cmocka_unit_test(the_cache_is_checked_each_second_during_a_resize),
                 cmocka_unit_test(larger_clusters_bring_the_poll_forward),
                 cmocka_unit_test(without_an_answer_all_writes_count_as_new),
                 cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),

@@ -45,13 +45,9 @@ static void add_layers(Tuning *t, xmlNode *top, TuningLayer layer)
                 if (disk_xml_has_own_cache(element, layer.bytes))
                         layer.own_options = "";
         LAYER_EACH (element, top) {
-                TuningLayer added = layer;
-
-                (void) disk_xml_name_node(element, "format", added.node);
-                if (str_eq(xml_get(disk_xml_get_format(element), "type"), "qcow2")) {
-                        tuning_read_tables(xml_get_either(xml_child(element, "source"), "dev", "file"), &added);
-                        VEC_APPEND(&t->layers, added);
-                }
+                (void) disk_xml_name_node(element, "format", layer.node);
+                if (str_eq(xml_get(disk_xml_get_format(element), "type"), "qcow2"))
+                        VEC_APPEND(&t->layers, layer);
                 layer.depth++;
         }
 }
@@ -106,7 +102,7 @@ int tune_domain(virDomain *domain, pid_t pid, json_object *disks, json_object **
         DISK_EACH (disk, live)
                 TRY(add_disk(&t, domain, disk, disks, err));
         /* The question taints the guest, so it is asked only if the answer can change the result. */
-        if (tuning_needs_clusters(&t))
+        if (!tuning_has_memory(&t))
                 TRY(read_clusters(&t, domain, err));
         *ret = tuning_apply(&t, disks);
         return 0;
