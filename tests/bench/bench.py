@@ -4,7 +4,8 @@
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm sharedlvm plugin rbd
                                      copy copylab copyrbd thin thinidle guestio oldgroup mirror guestmigrate guestbackup
-                                     increments snapshots scale many_guests many_nodes sick failover failover_tuned failover_native
+                                     increments snapshots features featureslab scale many_guests many_nodes sick
+                                     failover failover_tuned failover_native
     bench.py --compare FIRST SECOND  names each ratio that differs by more than 0.1 between two runs' JSON files
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
@@ -412,6 +413,12 @@ class Bench:
     def increments(self):
         self.run_figures("increment_figures.py", DATA_MIB="512" if self.quick else "8192", TMPDIR=self.top)
 
+    def features(self):
+        self.run_figures("feature_figures.py", *["Small"] * self.quick)
+
+    def featureslab(self):
+        self.run_figures("lab_feature_figures.py")
+
     def many_guests(self):
         self.run_figures("many_guests_figures.py", GUESTS="500" if self.quick else "5000")
 
@@ -454,7 +461,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "sharedlvm", "plugin", "rbd", "copy", "copylab", "copyrbd", "thin", "thinidle", "guestio", "oldgroup",
-             "mirror", "guestmigrate", "guestbackup", "increments", "snapshots",
+             "mirror", "guestmigrate", "guestbackup", "increments", "snapshots", "features", "featureslab",
              "scale", "many_guests", "many_nodes", "sick", "failover", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")

@@ -8,7 +8,7 @@ import re
 from pathlib import Path
 
 TABLE = Path("tests/parts")
-WEB_BENCHMARK = "web/tests/speed.test.ts"
+WEB_BENCHMARKS = ("web/tests/speed.test.ts", "web/tests/features.test.ts")
 ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
 GATE_BUDGET, CHECK_BUDGET = 1900, 18500  # CPU seconds
@@ -124,7 +124,7 @@ def load() -> list[Part]:
 def unused_web_scenarios(parts: list[Part]) -> list[str]:
     text = "".join(Path(path).read_text() for part in parts if "web" in part.needs for path in sources(part))
     return [path for path in sorted(glob.glob("web/tests/*.test.ts"))
-            if path != WEB_BENCHMARK and f'"{os.path.basename(path).removesuffix(".test.ts")}"' not in text]
+            if path not in WEB_BENCHMARKS and f'"{os.path.basename(path).removesuffix(".test.ts")}"' not in text]
 
 
 def problems(parts: list[Part]) -> list[str]:
