@@ -174,7 +174,7 @@ static int remove_device(Job *j, const char *volid, struct storaged_error *err)
         s = config_find(job_get_core(j)->config, id);
         if (!storage_get_volume_group(s) && !storage_maps_images(s))
                 return 0;
-        r = job_volume_by_id(j, (VolumeCall) { VOLUME_DEACTIVATE }, volid, NULL, NULL, err);
+        r = job_volume_by_id(j, (VolumeCall) { VOLUME_DEACTIVATE }, volid, json_empty_object(), NULL, err);
         return r == -ENOENT ? 0 : r;
 }
 
