@@ -21,7 +21,7 @@ class Takeover(FenceWords, LabCase):
         cluster.restart_storaged(self.lab, 1, "--gone-after 5", "cutoff.noted=stop@1")
         cluster.restart_storaged(self.lab, 2, "--gone-after 5")
         taken, kept, second = self.alloc(3, 100), self.alloc(3, 101), self.alloc(3, 102)
-        self.must(3, f"pvesm activate {second} && pvesm add dir nas --path /run/nas --content images --shared 1")
+        self.must(3, f"pvesm activate {second} && pvesm add dir nas --path /run/nas --content images --shared 1 --force")
         self.start_guest("taken", taken)
         self.start_guest("kept", kept)
         self.fault("path-down", 3, 1)
