@@ -208,40 +208,67 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
         return 0;
 }
 
-static int reconcile_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct storaged_error *err)
+/*
+ * Notes in the domain's definition and in the journal which disks have switched. Each is written once for all disks,
+ * because the paused guest waits for that.
+ */
+static int record_switch(Job *j, Move *m, Guest *domain, const enum move_side *sides, struct storaged_error *err)
 {
-        GuestSwitch pair = { d->from, d->to, d->to_path, d->plan.format };
-        AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if the domain no longer exists */
-        AUTO_JSON *answer = NULL;
-        const DiskRef *from, *to;
-        bool is_in_definition;
+        GuestSwitch pairs[MOVE_DISKS_MAX];
+        size_t n_pairs = 0, n_switched = 0;
 
-        TRY(job_block_job_end(j, COPY(d), err));
-        TRY(job_guest_domain(j, &d->source.use.guest, &answer, err));
+        for (size_t i = 0; i < m->n_disks; i++) {
+                const MoveDisk *d = m->disks[i];
+                const DiskRef *from = guest_find_drive(domain, d->from), *to = guest_find_drive(domain, d->to);
+                /* The persistent definition lacks a disk that was only hot-plugged. */
+                const bool is_in_definition = (from && from->is_configured) || (to && to->is_configured);
+
+                n_switched += sides[i] == SIDE_TO;
+                if (sides[i] == SIDE_TO && is_in_definition)
+                        pairs[n_pairs++] = (GuestSwitch) { d->from, d->to, d->to_path, d->plan.format };
+        }
+        if (n_switched == 0)
+                return 0;
+        if (n_pairs > 0) {
+                str_assign(&domain->id, m->disks[0]->source.use.guest.id);
+                TRY(job_guest_switch(j, domain, pairs, n_pairs, err));
+        }
+        for (size_t i = 0; i < m->n_disks; i++)
+                if (sides[i] == SIDE_TO)
+                        m->disks[i]->notes.has_switched = m->disks[i]->notes.is_switched = true;
+        return move_save(j, m, err);
+}
+
+/* Ends the copies, and finds the live side of each disk. A disk that fails does not keep the others unrecorded. */
+static int reconcile_disks(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
+{
+        AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if the domain no longer exists */
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL;
+        size_t n_ended = 0;
+
+        while (n_ended < m->n_disks && job_block_job_end(j, COPY(m->disks[n_ended]), &why) >= 0)
+                n_ended++;
+        bool has_failed = n_ended < m->n_disks;
+        TRY(job_guest_domain(j, &m->disks[0]->source.use.guest, &answer, err));
         if (guest_from_json(answer, &domain) < 0)
                 return error_oom(err);
-        from = guest_find_drive(&domain, d->from);
-        to = guest_find_drive(&domain, d->to);
-        *ret = outcome_of_libvirt(d, from, to, err);
-        if (*ret != SIDE_TO)
-                return *ret == SIDE_FROM ? 0 : err->code;
+        for (size_t i = 0; i < m->n_disks; i++)
+                ret[i] = SIDE_UNKNOWN;
+        for (size_t i = 0; i < n_ended; i++) {
+                const MoveDisk *d = m->disks[i];
 
-        /*
-         * Change the domain's persistent definition only if it has the disk. It lacks a disk that was only hot-plugged.
-         */
-        is_in_definition = (from && from->is_configured) || (to && to->is_configured);
-        if (is_in_definition) {
-                str_assign(&domain.id, d->source.use.guest.id);
-                TRY(job_guest_switch(j, &domain, &pair, 1, err));
+                ret[i] = outcome_of_libvirt(d, guest_find_drive(&domain, d->from), guest_find_drive(&domain, d->to),
+                                            &why);
+                has_failed |= ret[i] == SIDE_UNKNOWN;
         }
-        d->notes.has_switched = d->notes.is_switched = true;
-        return move_save(j, m, err);
+        TRY(record_switch(j, m, &domain, ret, err));
+        return has_failed ? error_quote(err, why.code, &why, "%s", why.text) : 0;
 }
 
 static int reconcile_and_resume(Job *j, Move *m, GuestControl *control, enum move_side *ret, struct storaged_error *err)
 {
-        for (size_t i = 0; i < m->n_disks; i++)
-                TRY(reconcile_disk(j, m, m->disks[i], &ret[i], err));
+        TRY(reconcile_disks(j, m, ret, err));
         if (!m->disks[0]->notes.is_paused)
                 return 0;
         /* Resume only the process that the move has paused, and not a guest that was restarted since. */
