@@ -423,6 +423,18 @@ class Libvirt(WithLibvirt, DaemonTest):
                 if verb == "define":
                     self.assertEqual(self.sources(self.stored()), self.expected([volid]))
 
+    def test_a_definition_that_libvirt_left_behind_gets_only_the_disk_that_has_switched(self):
+        second = self.d.alloc("one")
+        self.boot(self.volid, second)
+        self.restart("guest.libvirt.done.pivot=kill")
+        self.begin(self.volid, "two", **{"with": second})
+        self.d.wait_dead(PATIENCE)
+        self.virsh("define", self.tmp + "/web.xml")
+        self.restart()
+        self.wait_settled()
+        self.domain_runs_on("two" + self.volid[3:], second)
+        self.assertEqual(self.d.volids("two"), ["two" + self.volid[3:]])
+
     def test_a_definition_that_libvirt_left_behind_is_repaired(self):
         self.boot(self.volid)
         target = self.crash_at("pivot", self.volid)
