@@ -36,7 +36,7 @@ class Takeover(FenceWords, LabCase):
         self.must(3, "sleep 600 < /dev/ibm/vm-100-disk-0 > /dev/null 2>&1 & echo $! > /run/reader.pid")
         self.fault("path-up", 3, 1)
         wait_until(lambda: self.on(3, "pgrep -f 'name [t]aken'")[0] != 0, "n3 ends its old instance", 180, 1)
-        wait_until(lambda: "this node is fenced" in self.on(3, "pvesm status")[1], "n3 shows the fence", 60, 1)
+        wait_until(lambda: "this node is fenced" in self.on(3, "pvesm status 2>&1")[1], "n3 shows the fence", 60, 1)
         self.assertEqual(self.writable_paths(3), 0)
         self.must(3, "pvesm alloc nas 103 '' 1M && pvesm activate nas:103/vm-103-disk-0.raw")  # the fence is limited to ibm
         self.must(3, "pkill -F /run/reader.pid")
