@@ -16,14 +16,14 @@ class Sparse(Domain):
 
 
 class Live(SnapshotCase):
-    def in_any_order(self, guest):
+    def in_any_order(self, guest, order=("s2", "s1", "s3")):
         counts = {}
         for name in ("s1", "s2", "s3"):
             before = guest.writes_on()
             self.run_on(1, f"pvesm snapshot add {guest.volume} {name}")
             counts[name] = guest.count(name)
             self.assertTrue(before <= counts[name] <= guest.written())
-        for name in ("s2", "s1", "s3"):
+        for name in order:
             self.run_on(1, f"pvesm snapshot remove {guest.volume} {name}")
             del counts[name]
             self.assertEqual(self.chain(guest), sorted(counts, reverse=True))
@@ -45,6 +45,10 @@ class Live(SnapshotCase):
 
     def test_any_order_on_links(self):
         self.in_any_order(self.guest(Started))
+
+    def test_the_oldest_of_three_is_removed_first(self):
+        """The header that has to be corrected is then a snapshot's, whose device is read-only."""
+        self.in_any_order(self.guest(Started), ("s1", "s2", "s3"))
 
     def trimmed(self, guest):
         """The guest starts on the trimmed layer, so its merge is the first change."""

@@ -547,21 +547,25 @@ static bool is_snapshot(const xmlNode *layer)
         return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(present ?: get_path(layer)), "snap_vm-");
 }
 
+static int set_flag(const char *device, bool is_read_only, struct storaged_error *err)
+{
+        int r = blockdev_set_read_only(device, is_read_only);
+
+        if (r < 0)
+                return error_set(err, r, MSG(CANNOT_CHANGE_READ_ONLY_FLAG, "can't change the read-only flag of %s: %s"),
+                                 device, strerror(-r));
+        return 0;
+}
+
 /*
  * With `is_read_only`, makes the block devices of the disk's snapshots read-only. Otherwise makes those layers writable
  * that are open through storaged's links, because changing the stack may write to them.
  */
 static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged_error *err)
 {
-        LAYER_EACH (layer, xml_child(disk, "backingStore")) {
-                bool applies = is_read_only ? is_snapshot(layer) : is_link(layer);
-                int r = applies ? blockdev_set_read_only(get_path(layer), is_read_only) : 0;
-
-                if (r < 0)
-                        return error_set(err, r,
-                                         MSG(CANNOT_CHANGE_READ_ONLY_FLAG, "can't change the read-only flag of %s: %s"),
-                                         get_path(layer), strerror(-r));
-        }
+        LAYER_EACH (layer, xml_child(disk, "backingStore"))
+                if (is_read_only ? is_snapshot(layer) : is_link(layer))
+                        TRY(set_flag(get_path(layer), is_read_only, err));
         return 0;
 }
 
@@ -640,6 +644,7 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         AUTO(freep) char *name = NULL;
         ProcSpec spec = PROC_SPEC_INIT;
 
+        TRY(set_flag(path, false, s->err)); /* it may be a snapshot, which unpark() protects again */
         name = xasprintf("json:%s", json_text(json_checked(image)));
         spec.argv = (const char *const[]) { "qemu-img", "rebase", "-u",    "-t", "none", "-b",
                                             backing,    "-F",     "qcow2", name, NULL };
