@@ -547,7 +547,7 @@ static bool is_snapshot(const xmlNode *layer)
         return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(present ?: get_path(layer)), "snap_vm-");
 }
 
-static int set_flag(const char *device, bool is_read_only, struct storaged_error *err)
+static int set_device_read_only(const char *device, bool is_read_only, struct storaged_error *err)
 {
         int r = blockdev_set_read_only(device, is_read_only);
 
@@ -565,7 +565,7 @@ static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged
 {
         LAYER_EACH (layer, xml_child(disk, "backingStore"))
                 if (is_read_only ? is_snapshot(layer) : is_link(layer))
-                        TRY(set_flag(get_path(layer), is_read_only, err));
+                        TRY(set_device_read_only(get_path(layer), is_read_only, err));
         return 0;
 }
 
@@ -644,7 +644,8 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         AUTO(freep) char *name = NULL;
         ProcSpec spec = PROC_SPEC_INIT;
 
-        TRY(set_flag(path, false, s->err)); /* it may be a snapshot, which unpark() protects again */
+        /* The image may be a snapshot, whose device is read-only. unpark() protects it again. */
+        TRY(set_device_read_only(path, false, s->err));
         name = xasprintf("json:%s", json_text(json_checked(image)));
         spec.argv = (const char *const[]) { "qemu-img", "rebase", "-u",    "-t", "none", "-b",
                                             backing,    "-F",     "qcow2", name, NULL };
