@@ -27,6 +27,8 @@ class Live(SnapshotCase):
             self.run_on(1, f"pvesm snapshot remove {guest.volume} {name}")
             del counts[name]
             self.assertEqual(self.chain(guest), sorted(counts, reverse=True))
+            for kept in counts:
+                self.assertEqual(self.run_on(1, f"blockdev --getro /dev/ibm/snap_vm-{self.vmid}-disk-0_{kept}.qcow2"), "1", kept)
             self.assertEqual({kept: guest.count(kept) for kept in counts}, counts)
         self.assertEqual(len(self.layers(guest)), 1)
         self.stop_and_check(guest)
@@ -46,9 +48,18 @@ class Live(SnapshotCase):
     def test_any_order_on_links(self):
         self.in_any_order(self.guest(Started))
 
-    def test_the_oldest_of_three_is_removed_first(self):
-        """The header that has to be corrected is then a snapshot's, whose device is read-only."""
-        self.in_any_order(self.guest(Started), ("s1", "s2", "s3"))
+    def oldest_first(self, kind):
+        """The header above the merged layer is then a snapshot's, whose device is read-only."""
+        self.in_any_order(self.guest(kind), ("s1", "s2", "s3"))
+
+    def test_oldest_first_on_links(self):
+        self.oldest_first(Started)
+
+    def test_oldest_first_with_libvirt(self):
+        self.oldest_first(Domain)
+
+    def test_oldest_first_with_drive(self):
+        self.oldest_first(Drive)
 
     def trimmed(self, guest):
         """The guest starts on the trimmed layer, so its merge is the first change."""
