@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: access
 """New space reads as zeroes, on an array that has to write every block."""
 import json
 import os

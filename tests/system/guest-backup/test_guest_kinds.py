@@ -213,6 +213,7 @@ class Restores(WithGuests):
         self.d.pvesm("prune-backups", "nas", "--keep-last", "1")
         self.guest("verify", backup)
 
+    # Guarantee: true-reports
     def test_what_the_node_lacks_is_named_before_the_copy(self):
         Path(self.tmp, "kernel").touch()
         self.define("web", disk(self.volume()), os_part=f"<kernel>{self.tmp}/kernel</kernel>")
@@ -287,6 +288,7 @@ class Restores(WithGuests):
         self.define("web", "".join(disk(self.full_volume(), f"dev='vd{letter}'") for letter in "ab"))
         self.refused("the disks need 16 MiB", "restore", self.back_up("web"), "--storage", "small", "--name", "copy")
 
+    # Guarantee: availability
     def test_a_backup_leaves_a_reserve_on_its_target(self):
         self.mount_small("small", "backup", "17m")
         self.define("web", "".join(disk(self.full_volume(), f"dev='vd{letter}'") for letter in "ab"))

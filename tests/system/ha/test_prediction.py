@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-reports
 """What HA predicts, what commands say before they end a failover, and that libvirt's guests fail over as predicted."""
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-reports
 """What is wrong shows alike in a storage's status and health, the doctor, the list of problems and the alarms."""
 import errno
 import os

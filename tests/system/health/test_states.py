@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-reports
 """Problems and alarms name their objects, each object has one state, and changes are announced."""
 import os
 import unittest

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
+# Guarantee: true-reports
 """Each line without effect, in any file that administrators edit, is in the log and in doctor."""
 import hashlib
 from pathlib import Path
