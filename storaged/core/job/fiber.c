@@ -26,8 +26,10 @@
 #include "base/try.h"
 
 #if defined(__SANITIZE_ADDRESS__)
+#include <sanitizer/asan_interface.h>
 #include <sanitizer/common_interface_defs.h>
 #else
+#define ASAN_UNPOISON_MEMORY_REGION(start, size) ((void) (start), (void) (size))
 #define __sanitizer_start_switch_fiber(keep, stack, size) ((void) (keep), (void) (stack), (void) (size))
 #define __sanitizer_finish_switch_fiber(keep, stack, size) ((void) (keep), (void) (stack), (void) (size))
 #endif
@@ -43,6 +45,7 @@
 #define GUARD_SIZE (64u << 10)
 #define MAP_SIZE (GUARD_SIZE + FIBER_STACK_SIZE)
 #define PATTERN 0xa5
+#define SPARES_MAX 4
 
 /* What AddressSanitizer has to be told about a stack when it is left and entered. */
 typedef struct Stack {
@@ -66,6 +69,9 @@ struct Fiber {
 
 static TAILQ_HEAD(, Fiber) fibers = TAILQ_HEAD_INITIALIZER(fibers); /* for gdb */
 static Fiber *current;
+/* The stacks of ended fibers, for the next ones. Mapping a new stack would cost a short job more than its own work. */
+static char *spares[SPARES_MAX];
+static size_t n_spares;
 
 Fiber *fiber_current(void)
 {
@@ -90,13 +96,44 @@ static void measure(const Fiber *f)
 #endif
 }
 
+static int map_stack(char **ret)
+{
+        char *map;
+        int r;
+
+        if (n_spares > 0) {
+                *ret = spares[--n_spares];
+                /* The outermost frames of the last fiber have never returned, so their red zones are still marked. */
+                ASAN_UNPOISON_MEMORY_REGION(*ret + GUARD_SIZE, FIBER_STACK_SIZE);
+                return 0;
+        }
+        map = mmap(NULL, MAP_SIZE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
+        if (map == MAP_FAILED)
+                return -errno;
+        if (mprotect(map + GUARD_SIZE, FIBER_STACK_SIZE, PROT_READ | PROT_WRITE) < 0) {
+                r = -errno;
+                (void) munmap(map, MAP_SIZE);
+                return r;
+        }
+        *ret = map;
+        return 0;
+}
+
+static void release_stack(char *map)
+{
+        if (n_spares < SPARES_MAX)
+                spares[n_spares++] = map;
+        else
+                (void) munmap(map, MAP_SIZE);
+}
+
 static Fiber *fiber_free(Fiber *f)
 {
         (void) sd_event_source_disable_unref(f->turn);
         if (f->valgrind_id)
                 VALGRIND_STACK_DEREGISTER(f->valgrind_id);
         if (f->map)
-                (void) munmap(f->map, MAP_SIZE);
+                release_stack(f->map);
         free(f);
         return NULL;
 }
@@ -186,18 +223,12 @@ void fiber_wait(void)
 
 static int stack_new(Fiber *f)
 {
-        char *map = mmap(NULL, MAP_SIZE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
-
-        if (map == MAP_FAILED)
-                return -errno;
-        f->map = map;
-        f->own = (Stack) { .bottom = map + GUARD_SIZE, .size = FIBER_STACK_SIZE };
-        if (mprotect(map + GUARD_SIZE, FIBER_STACK_SIZE, PROT_READ | PROT_WRITE) < 0)
-                return -errno;
+        TRY(map_stack(&f->map));
+        f->own = (Stack) { .bottom = f->map + GUARD_SIZE, .size = FIBER_STACK_SIZE };
 #ifdef FIBER_MEASURE
-        (void) memset(map + GUARD_SIZE, PATTERN, FIBER_STACK_SIZE);
+        (void) memset(f->map + GUARD_SIZE, PATTERN, FIBER_STACK_SIZE);
 #endif
-        f->valgrind_id = VALGRIND_STACK_REGISTER(map + GUARD_SIZE, map + MAP_SIZE);
+        f->valgrind_id = VALGRIND_STACK_REGISTER(f->map + GUARD_SIZE, f->map + MAP_SIZE);
         return 0;
 }
 
