@@ -93,18 +93,12 @@ static int no_task(struct storaged_error *err, int r)
 }
 
 /* Reads the size and the type of the table's targets. */
-static int read_table(const char *vg, const char *lv, DmDevice *d)
+static void read_targets(struct dm_task *t, DmDevice *d)
 {
-        AUTO(dm_task_destroyp) struct dm_task *t = NULL;
         uint64_t start = 0, length = 0;
         char *type = NULL, *params = NULL;
         void *next = NULL;
-        int r = task_new(DM_DEVICE_TABLE, vg, lv, &t);
 
-        if (r < 0)
-                return r;
-        if (!dm_task_run(t))
-                return dm_task_get_errno(t) == ENXIO ? 0 : -EIO;
         do {
                 next = dm_get_next_target(t, next, &start, &length, &type, &params);
                 if (!type)
@@ -114,7 +108,6 @@ static int read_table(const char *vg, const char *lv, DmDevice *d)
                 if ((start + length) * 512 > d->bytes)
                         d->bytes = (start + length) * 512;
         } while (next);
-        return 0;
 }
 
 char *dm_make_path(const char *vg, const char *lv)
@@ -133,11 +126,12 @@ int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_err
         AUTO(dm_task_destroyp) struct dm_task *t = NULL;
         struct dm_info info = { 0 };
         DmDevice d = { 0 };
-        int r = task_new(DM_DEVICE_INFO, vg, lv, &t);
+        int r = task_new(DM_DEVICE_TABLE, vg, lv, &t); /* the answer also has the device's state */
 
         if (r < 0)
                 return no_task(err, r);
-        if (!dm_task_run(t) || !dm_task_get_info(t, &info))
+        const bool has_failed = dm_task_run(t) ? !dm_task_get_info(t, &info) : dm_task_get_errno(t) != ENXIO;
+        if (has_failed)
                 return cannot(err, dm_task_get_errno(t), "read", vg, lv);
         if (info.exists) {
                 const char *uuid = dm_task_get_uuid(t);
@@ -149,11 +143,26 @@ int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_err
                 d.minor = info.minor;
                 d.n_open = info.open_count > 0 ? (unsigned) info.open_count : 0;
                 (void) snprintf(d.uuid, sizeof(d.uuid), "%s", uuid ? uuid : "");
-                if (read_table(vg, lv, &d) < 0)
-                        return cannot(err, EIO, "read the table of", vg, lv);
+                read_targets(t, &d);
         }
         *ret = d;
         return 0;
+}
+
+int dm_each_device_below(const char *vg, const char *lv, int (*fn)(void *userdata, dev_t device), void *userdata)
+{
+        AUTO(dm_task_destroyp) struct dm_task *t = NULL;
+        const struct dm_deps *deps;
+        int r = task_new(DM_DEVICE_DEPS, vg, lv, &t);
+
+        if (r < 0)
+                return r;
+        if (!dm_task_run(t))
+                return dm_task_get_errno(t) == ENXIO ? 0 : -EIO;
+        deps = dm_task_get_deps(t);
+        for (uint32_t i = 0; r == 0 && i < deps->count; i++)
+                r = fn(userdata, (dev_t) deps->device[i]);
+        return r;
 }
 
 int dm_each_linear(const char *vg, const char *lv, int (*fn)(void *userdata, const DmLinear *target), void *userdata)

@@ -2,8 +2,8 @@
 #include "common-lvm/group.h"
 
 #include <errno.h>
-#include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-lvm/disk.h"
 #include "wire/json-literal.h"
@@ -27,18 +27,41 @@ const struct storaged_property group_accept_params[] = {
         { 0 },
 };
 
-static int add_active(void *rows, const char *lv, const DmDevice *d)
-{
-        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
-        json_object *row = json_push_object(rows);
-        json_object *list = json_ensure(row, "luns", json_array);
+typedef struct ActiveList {
+        const char *vg;
+        json_object *rows;
+        json_object *luns;       /* of the row that is being filled */
+        json_object *known_luns; /* by the number of a device below a volume; most volumes share a few such devices */
+} ActiveList;
 
-        TRY(disk_list_luns(makedev(d->major, d->minor), &luns));
-        for (size_t i = 0; i < luns.n; i++)
-                if (luns.items[i][0])
-                        TRY(json_push_unique(list, luns.items[i]));
-        JSON_SET(row, J_STRING("lv", lv), J_UINT("open", d->is_error ? 0 : d->n_open));
+static int add_luns_of(void *userdata, dev_t device)
+{
+        const ActiveList *list = userdata;
+        AUTO(freep) char *key = xasprintf("%ju", (uintmax_t) device);
+        json_object *known = json_get(list->known_luns, key);
+
+        if (!known) {
+                AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
+
+                TRY(disk_list_luns(device, &luns));
+                known = json_checked(json_ensure(list->known_luns, key, json_array));
+                VEC_EACH (lun, &luns)
+                        if ((*lun)[0])
+                                json_array_append(known, json_string(*lun));
+        }
+        JSON_EACH (lun, known)
+                TRY(json_push_unique(list->luns, json_object_get_string(lun)));
         return 0;
+}
+
+static int add_active(void *userdata, const char *lv, const DmDevice *d)
+{
+        ActiveList *list = userdata;
+        json_object *row = json_push_object(list->rows);
+
+        list->luns = json_ensure(row, "luns", json_array);
+        JSON_SET(row, J_STRING("lv", lv), J_UINT("open", d->is_error ? 0 : d->n_open));
+        return dm_each_device_below(list->vg, lv, add_luns_of, list);
 }
 
 /*
@@ -47,11 +70,10 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
  */
 static int list_active(const char *vg, json_object *answer, struct storaged_error *err)
 {
-        json_object *rows = json_ensure(answer, "active", json_array);
+        AUTO_JSON *known_luns = json_empty_object();
+        ActiveList list = { vg, json_checked(json_ensure(answer, "active", json_array)), .known_luns = known_luns };
 
-        if (!rows)
-                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
-        return dm_is_present() ? dm_each(vg, "", add_active, rows, err) : 0;
+        return dm_is_present() ? dm_each(vg, "", add_active, &list, err) : 0;
 }
 
 /* Returns the first of `luns` that is not among the LUNs recorded for the volume group, or NULL. */
