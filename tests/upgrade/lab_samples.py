@@ -4,7 +4,7 @@
 import os
 
 from tests.lab.labkit import san
-from tests.lab.scenarios import lab_full_array
+from tests.lab.scenarios import lab_full_array, lab_lvm_by_hand
 from tests.lib.base.harness import main, run, wait_until
 from tests.lib.lab.labthin import Filler, ThinCase
 
@@ -74,6 +74,21 @@ class TwoNodes(ThinCase):
         capture_on_nodes(self)
         wait_until(lambda: self.on(1, "pvesm status --node n2")[0] == 0, "n1 reaches n2", 180, 1)
         self.run_on(1, f"pvesm lun test {san.wwid(2)} --confirm {san.wwid(2)}")
+
+    def test_a_guests_lun(self):
+        capture_on_nodes(self)
+        volume = f"luns:{san.wwid(2)}"
+        wait_until(lambda: self.on(1, "pvesm status --node n2")[0] == 0, "n1 reaches n2", 180, 1)
+        self.run_on(1, f"pvesm add multipath luns --content images; pvesm activate {volume}; mkdir -p /etc/pve/nodes/n1/qemu-server;"
+                       f" echo 'scsi0: {volume}' > /etc/pve/nodes/n1/qemu-server/900.conf; pvesm lun scan")
+        for folder in "/var/lib/storaged/guest-luns", "/run/storaged/read-only-luns":
+            wait_until(lambda folder=folder: self.on(2, f"test -e {folder}/{san.wwid(2)}")[0] == 0, f"n2 has a mark in {folder}", 180, 1)
+
+
+class Pvmove(lab_lvm_by_hand.ByHand):
+    def setUp(self):
+        super().setUp()
+        capture_on_nodes(self)
 
 
 if __name__ == "__main__":
