@@ -23,6 +23,10 @@ DOMAIN = """<domain type='qemu'><name>db</name><memory unit='MiB'>384</memory>
 <controller type='usb' model='none'/><memballoon model='none'/></devices></domain>"""
 
 
+def build_image():
+    return run(f"{REPO}/tests/lib/guests/debian/build", timeout=1800).out.strip()
+
+
 class RealGuest(Migrating):
     def pvesm(self, *words, check=True):
         r = self.node.d.pvesm(*words, check=check, timeout=PATIENCE)
@@ -107,7 +111,7 @@ class RealGuest(Migrating):
         self.node, self.log = self.n1, Path(self.tmp, "serial")
         self.log.touch()
         self.add_storages()
-        self.pvesm("move", run(f"{REPO}/tests/lib/guests/debian/build", timeout=1800).out.strip(), "pool", "--vmid", "100")
+        self.pvesm("move", build_image(), "pool", "--vmid", "100")
         disk = self.node.d.path(self.node.d.volids("pool")[0])
         Path(self.tmp, "db.xml").write_text(DOMAIN.format(disk=disk, log=self.log, emulator=self.write_emulator()))
         self.virsh(self.node, "define", self.tmp + "/db.xml")
@@ -167,4 +171,5 @@ class RealGuest(Migrating):
 
 
 if __name__ == "__main__":
+    build_image()  # the first build needs the Debian mirror, which the tests' own network can't reach
     main(namespace=True)
