@@ -35,7 +35,7 @@ def named_steps():
     elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_in_use
     elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
     elsewhere += ("export.guest.", "rename.following", "vg.unused", "fencing.")  # test_export, test_in_use, lab_lvm, lab_ha
-    elsewhere += ("dir.free.backup-file", "restore.defined", "restore.imported")  # test_guest_backup
+    elsewhere += ("dir.free.backup-file", "restore.defined", "restore.imported", "clone.")  # test_guest_backup, test_clone
     elsewhere += ("guest-disk.", "inflate.", "lun-copy.", "lun-test.")  # test_guest_disk, lab_inflate, lab_lun_copy, lab_lun_test
     return sorted(s for s in found if not s.startswith(elsewhere))
 

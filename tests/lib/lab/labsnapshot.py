@@ -167,7 +167,7 @@ class SnapshotCase(ThinCase):
         guest.kill()
         self.on(guest.n, f"virsh undefine {guest.name}")
         self.wait_settled(guest.n)
-        self.run_on(guest.n, "; ".join(f"pvesm free {v}" for v in guest.volumes))
+        self.run_on(guest.n, "; ".join(f"pvesm free {v} --force" for v in guest.volumes))
 
     def add_files(self):
         self.run_on(1, "test -d /mnt/files || { lvcreate -qy -n files -L 1G ibm; mke2fs -qt ext4 /dev/ibm/files; mkdir /mnt/files;"

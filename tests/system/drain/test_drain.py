@@ -310,7 +310,8 @@ class OneNode(DaemonTest):
         write_conf(self.d, 101, f"mp0: {inside},mp=/data\n")
         self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["in-use"])
         self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="needed by guest 101 (mp0)")
-        freed = self.d.pvesm("free", volume)
+        self.cli_refused(self.d.pvesm("free", volume, check=False), text="is mp0 of guest 101")
+        freed = self.d.pvesm("free", volume, "--force")
         self.assertIn("guest 101 on node n1 still has", freed.out + freed.err)
 
     @needs_root()
