@@ -57,7 +57,7 @@ class Commands(HaCase):
 
     def set_up(self):
         self.assertEqual((self.node_states(), self.doctor()), ([None] * 3, {}))
-        self.as_printed("fencing set")
+        self.as_printed("ha-manager enable")
         self.assertIn("install it on all nodes", self.ha("add", "unit:web", check=False).err)
         for name, node in (("web", self.n1), ("db", self.n2)):
             self.as_printed(f"add vm:{name}", "--volumes", self.make_idle_unit(name))
@@ -130,7 +130,7 @@ class Commands(HaCase):
         self.assertEqual(list(self.doctor()), ["HA_READY"])
 
     def test_softdog_alone_needs_consent(self):
-        self.as_printed("fencing set")
+        self.as_printed("ha-manager enable")
         Path(self.n2.root, "sys/module/softdog").mkdir(parents=True)
         add = "add", "unit:weak", "--volumes", self.make_idle_unit("weak")
         self.cli_refused(self.ha(*add, check=False), text="only softdog would stop node 'n2'")
