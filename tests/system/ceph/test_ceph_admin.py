@@ -547,7 +547,7 @@ class Look(Admin):
         pool = self.at(f"/pool/{fs['data_pool']}/status")
         self.has(pool, "id", "size", "min_size", "pg_num", "pgp_num", "crush_rule", "nodelete", "nodeep-scrub", "statistics")
         self.assertEqual((pool["name"], pool["application"], pool["application_list"]), (fs["data_pool"], "cephfs", ["cephfs"]))
-        self.assertEqual(self.d.get(f"/nodes/localhost/ceph/pool/{fs['data_pool']}"), [{"name": "status"}])
+        self.assertEqual(self.d.get(f"/nodes/localhost/ceph/pool/{fs['data_pool']}"), [{"name": "removal"}, {"name": "status"}])
 
     def test_configuration_log_and_status(self):
         self.mon("config set", who="osd", name="osd_max_scrubs", value="2")
