@@ -20,6 +20,7 @@ ENTRY = "10.77.1.2:0/0"
 
 class Base(CephNodes):
     FAULTS = f"fencing.recheck=error:{errno.EIO}"  # or the entries that the tests remove would come back
+    may_miss_faults = True  # a test may end before the first recheck
 
     def setUp(self):
         with mock.patch.dict(os.environ, STORAGED_FAULTS=self.FAULTS):

@@ -168,7 +168,7 @@ class Alarm(LostHolder):
         record.parent.mkdir(exist_ok=True)
         record.write_text(json.dumps({"version": 1, "nodes": {"n3": {"state": "fenced", "only": list(rows), "storages": rows}}}))
         alarm = wait_until(lambda: self.problems(self.n1).get("NODE_FENCED_FOR_RECOVERY"), "the alarm", 60)
-        self.assertEqual(sorted(alarm.split(": ")[-1].split(", ")), ["100", "101", "102"])
+        self.assertEqual(sorted(alarm.split(": ")[-1].split(", ")), ["guest 100", "guest 101", "guest 102"])
 
 
 class Return(LostHolder):
