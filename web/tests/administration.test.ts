@@ -301,8 +301,8 @@ test('the version and the manual', async ({ page }) => {
   await press(link(page, 'fence device'));
   await see(page.locator(':target'), 'Add a fence device');
   await checkAccessibility(page);
-  await press(link(page, 'write your own hook'));
-  await see(page.locator(':target'), 'Export hooks');
-  await press(link(page, 'Fence a node'));
+  await press(link(page, 'delays and the other rules'));
+  await see(page.locator(':target'), 'Automatic fencing');
+  await press(link(page.getByRole('main'), 'Fence a node'));
   await see(page, 'Fence a lost node');
 });
