@@ -155,6 +155,7 @@ class Streams(ClusterTest):
     # Guarantee: true-copies, availability
     def test_copy_ends_with_either_node(self):
         """The target stands still with all of it: cancelled, nothing stays there. The target's daemon dies then: told, nothing stays."""
+        self.may_miss_faults = True  # the stop only keeps the copy from ending first
         self.n2.d.stop()
         self.n2.start(env={"STORAGED_FAULTS": "dir.import.written=stop"})
         wait_until(lambda: self.n1.d.request("GET", "/nodes/n2/storage/own/status").status == 200, "n1 can ask n2 again")
