@@ -223,8 +223,8 @@ int job_fencing_change_options(Job *j, const FencingChange *change, struct stora
 
                 if (remedy)
                         return error_set_param(err, -EINVAL, p->key,
-                                               MSG(INVALID_FENCING_OPTION, "invalid %s '%.64s': use %s"), p->key,
-                                               p->value, remedy);
+                                               MSG(INVALID_THING_USE, "invalid %s '%.64s': use %s"), p->key, p->value,
+                                               remedy);
                 TRY(check_mode_is_known(job_get_core(j), p, err));
         }
         return job_edit_file(j, &file, edit_options, &copy, err);
