@@ -37,6 +37,7 @@
 #include "base/message.h"
 #include "base/str.h"
 #include "base/try.h"
+#include "common-lvm/array-full.h"
 #include "common-lvm/child.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/lockspace.h"
@@ -510,7 +511,7 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct stora
 
 int lvm_cmd_blame_array(LvmCmd *c, const char *action, struct storaged_error *err)
 {
-        c->array_full_usec = now_usec();
+        array_full_note(&c->pin);
         return error_set(err, -EDQUOT, "%s: cannot %s: %s", c->what, action,
                          MSG(ARRAY_HAS_NO_SPACE, "the array has no space"));
 }
@@ -571,7 +572,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
                 return lvm_cmd_blame_array(c, action, err);
         /* A removal may follow a failed write into the new volume, and proves nothing about new blocks. */
         if (r == 0 && a.changed_group && !str_skip(fmt, "lvremove "))
-                c->array_full_usec = 0;
+                array_full_forget(&c->pin);
         /* LVM only says that it could not write. */
         lun = r == -EIO && strcasestr(a.said, "writ") ? lvm_cmd_find_protected(c) : NULL;
         return lun ? error_set(err, -EIO,

@@ -31,8 +31,7 @@ typedef struct LvmCmd {
         bool keeps_data;    /* LVM must not discard the extents that it frees */
         bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
-        uint64_t array_full_usec; /* when the array last refused a write for lack of space; 0 after a change */
-        VgPin pin;                /* which group its name stands for */
+        VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
         const char *group;      /* borrowed: the name of the group that its commands change; or NULL */

@@ -20,6 +20,7 @@
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "common-lvm/array-full.h"
 #include "common-lvm/suspended.h"
 #include "wire/new-space.h"
 
@@ -92,8 +93,6 @@ void lvm_unpin(Lvm *l)
         lvm_cmd_deinit(&l->cmd);
 }
 
-/* Only a write tells whether the array has space again, and the group may not be changed for days. */
-#define ARRAY_FULL_USEC (600 * USEC_PER_SEC)
 #define PROTECTED_TEXT MSG(LUN_WRITE_PROTECTED_WRITES, "LUN %.120s is write-protected: the writes of guests fail")
 
 void lvm_tell_unwritable(Lvm *l, char *reason, size_t size)
@@ -102,7 +101,7 @@ void lvm_tell_unwritable(Lvm *l, char *reason, size_t size)
 
         if (lun)
                 (void) snprintf(reason, size, "LUN_WRITE_PROTECTED: " PROTECTED_TEXT, lun);
-        else if (l->cmd.array_full_usec > 0 && now_usec() - l->cmd.array_full_usec < ARRAY_FULL_USEC)
+        else if (array_full_is_noted(&l->cmd.pin))
                 (void) snprintf(reason, size, "ARRAY_FULL: %s", MSG(ARRAY_HAS_NO_SPACE, "the array has no space"));
 }
 
