@@ -81,7 +81,8 @@ class Release(unittest.TestCase):
 
     def test_pveum_comes_with_pvesm_only(self):
         run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged_*.deb"), self.dir)
-        self.assertEqual(list(self.dir.rglob("pveum*")), [], "this package is for Proxmox VE's nodes, too")
+        names = [path.name for path in self.dir.rglob("pveum*")]
+        self.assertEqual(names, ["pveum.1.html"], "this package is for Proxmox VE's nodes, too, so only its HTML manual has pveum")
         run("dpkg-deb", "--extract", *glob.glob(debs.current() + "/storaged-pvesm_*.deb"), self.dir)
         self.assertIn("USAGE: pveum", run(self.dir / "usr/sbin/pveum", "--root", self.dir, "help").out)
         self.assertTrue((self.dir / "usr/share/man/man1/pveum.1.gz").exists())
