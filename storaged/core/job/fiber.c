@@ -45,7 +45,6 @@
 #define GUARD_SIZE (64u << 10)
 #define MAP_SIZE (GUARD_SIZE + FIBER_STACK_SIZE)
 #define PATTERN 0xa5
-#define SPARES_MAX 4
 
 /* What AddressSanitizer has to be told about a stack when it is left and entered. */
 typedef struct Stack {
@@ -69,8 +68,8 @@ struct Fiber {
 
 static TAILQ_HEAD(, Fiber) fibers = TAILQ_HEAD_INITIALIZER(fibers); /* for gdb */
 static Fiber *current;
-/* The stacks of ended fibers, for the next ones. Mapping a new stack would cost a short job more than its own work. */
-static char *spares[SPARES_MAX];
+/* Stacks are reused, because mapping a new one would cost a short job more than its own work. */
+static char *spares[FIBER_SPARES_MAX];
 static size_t n_spares;
 
 Fiber *fiber_current(void)
@@ -121,7 +120,7 @@ static int map_stack(char **ret)
 
 static void release_stack(char *map)
 {
-        if (n_spares < SPARES_MAX)
+        if (n_spares < FIBER_SPARES_MAX)
                 spares[n_spares++] = map;
         else
                 (void) munmap(map, MAP_SIZE);

@@ -23,6 +23,7 @@
 #include "base/proc.h"
 #include "core/job/each.h"
 #include "core/job/aside.h"
+#include "core/job/fiber.h"
 #include "tests/unit/core/play.h"
 #include "tests/unit/core/task-log.h"
 
@@ -523,13 +524,15 @@ static void out_of_memory(void **state)
         for (unsigned i = 1;; i++) {
                 bool was_failed;
 
+                for (unsigned k = 0; k < FIBER_SPARES_MAX; k++) /* these take the stacks that ended jobs have left */
+                        begin(run_long, NULL, false);
                 fail_at = i;
                 begin(run_both, "some-lock", false);
                 loop_until(i);
                 was_failed = fail_at == 0;
                 fail_at = 0;
                 assert_int_equal(seen.n_replies, i);
-                assert_int_equal(play->core.n_jobs, 0);
+                assert_int_equal(play->core.n_jobs, i * FIBER_SPARES_MAX);
                 if (!was_failed)
                         break;
                 n_failed += play->code == -ENOMEM;
