@@ -483,7 +483,7 @@ class Libvirt(LibvirtCase):
         pivoted = time.time()
         self.wait(lambda: os.path.getmtime(self.disk) > pivoted + 3, "the guest goes on in the base")
         self.cut_silent_n1()
-        heir = self.wait_held_back("may have its last writes")  # as a newer base, or as a newer image of that size
+        heir = self.wait_held_back("if a blockcommit has ended")
         self.edit(heir, "<disk type='file' device='disk'>.*</disk>",
                   f"<disk><driver type='raw' cache='none'/><source file='{self.disk}'/><target dev='vda'/></disk>")
         self.wait_runs("web", heir)
