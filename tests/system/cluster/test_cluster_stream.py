@@ -155,7 +155,6 @@ class Streams(ClusterTest):
     # Guarantee: true-copies, availability
     def test_copy_ends_with_either_node(self):
         """The target stands still with all of it: cancelled, nothing stays there. The target's daemon dies then: told, nothing stays."""
-        self.may_miss_faults = True  # the stop only keeps the copy from ending first
         self.n2.d.stop()
         self.n2.start(env={"STORAGED_FAULTS": "dir.import.written=stop"})
         wait_until(lambda: self.n1.d.request("GET", "/nodes/n2/storage/own/status").status == 200, "n1 can ask n2 again")
@@ -163,7 +162,7 @@ class Streams(ClusterTest):
         self.n1.d.post("/storage", type="dir", storage="mine", path=mine, nodes="n1", content="images")
         volid = self.n1.d.alloc("mine", size="4M")
         upid = self.n1.d.post(f"/nodes/n1/storage/mine/content/{volid}", target="own", target_node="n2")
-        wait_until(self.files_of_own, "n2 takes", 60)
+        wait_until(lambda: os.path.getsize(os.path.join(self.n2.d.root, "faults-fired")), "n2 stands still with all of it", 60)
         self.n1.d.delete("/nodes/n1/tasks/" + upid.replace(":", "%3A"))
         self.assertNotEqual(self.copied(self.n1, upid)[0], "OK")
         wait_until(lambda: self.n2.d.volids("own") == [] and self.files_of_own() == [], "nothing is left on n2", 60)
