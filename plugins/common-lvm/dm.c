@@ -149,16 +149,17 @@ int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_err
         return 0;
 }
 
-int dm_each_device_below(const char *vg, const char *lv, int (*fn)(void *userdata, dev_t device), void *userdata)
+int dm_each_device_below(const char *vg, const char *lv, int (*fn)(void *userdata, dev_t device), void *userdata,
+                         struct storaged_error *err)
 {
         AUTO(dm_task_destroyp) struct dm_task *t = NULL;
         const struct dm_deps *deps;
         int r = task_new(DM_DEVICE_DEPS, vg, lv, &t);
 
         if (r < 0)
-                return r;
+                return no_task(err, r);
         if (!dm_task_run(t))
-                return dm_task_get_errno(t) == ENXIO ? 0 : -EIO;
+                return dm_task_get_errno(t) == ENXIO ? 0 : cannot(err, dm_task_get_errno(t), "read", vg, lv);
         deps = dm_task_get_deps(t);
         for (uint32_t i = 0; r == 0 && i < deps->count; i++)
                 r = fn(userdata, (dev_t) deps->device[i]);

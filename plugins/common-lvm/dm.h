@@ -47,7 +47,8 @@ typedef struct DmLinear {
 /* Calls fn for each linear target of the table that is in effect, until it returns something other than 0. */
 int dm_each_linear(const char *vg, const char *lv, int (*fn)(void *userdata, const DmLinear *target), void *userdata);
 /* Calls fn for each device that the table in effect maps to, until it returns something other than 0. */
-int dm_each_device_below(const char *vg, const char *lv, int (*fn)(void *userdata, dev_t device), void *userdata);
+int dm_each_device_below(const char *vg, const char *lv, int (*fn)(void *userdata, dev_t device), void *userdata,
+                         STORAGED_ERR);
 /* Makes all I/O to the device fail, even if it is open, so that this node can't write to the storage any more. */
 int dm_make_error(const char *vg, const char *lv, STORAGED_ERR);
 /* Drops the table that was loaded for the LV's device, and is not in effect yet. The UUIDs may have dashes. */

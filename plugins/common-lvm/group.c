@@ -32,6 +32,7 @@ typedef struct ActiveList {
         json_object *rows;
         json_object *luns;       /* of the row that is being filled */
         json_object *known_luns; /* by the number of a device below a volume; most volumes share a few such devices */
+        struct storaged_error *err;
 } ActiveList;
 
 static int add_luns_of(void *userdata, dev_t device)
@@ -61,7 +62,7 @@ static int add_active(void *userdata, const char *lv, const DmDevice *d)
 
         list->luns = json_ensure(row, "luns", json_array);
         JSON_SET(row, J_STRING("lv", lv), J_UINT("open", d->is_error ? 0 : d->n_open));
-        return dm_each_device_below(list->vg, lv, add_luns_of, list);
+        return dm_each_device_below(list->vg, lv, add_luns_of, list, list->err);
 }
 
 /*
@@ -71,7 +72,8 @@ static int add_active(void *userdata, const char *lv, const DmDevice *d)
 static int list_active(const char *vg, json_object *answer, struct storaged_error *err)
 {
         AUTO_JSON *known_luns = json_empty_object();
-        ActiveList list = { vg, json_checked(json_ensure(answer, "active", json_array)), .known_luns = known_luns };
+        ActiveList list = { vg, json_checked(json_ensure(answer, "active", json_array)), .known_luns = known_luns,
+                            .err = err };
 
         return dm_is_present() ? dm_each(vg, "", add_active, &list, err) : 0;
 }
