@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A libvirt guest gets a backup job in the browser, and is restored there."""
 import shutil
+import xml.etree.ElementTree as ET
 from pathlib import Path
 
 from tests.lib.api.logins import HASH
@@ -34,6 +35,18 @@ class Backup(WithBackups, Scene, DaemonTest):
     def do_old_job(self) -> None:
         """A job as 0.6.0 wrote it."""
         Path(self.d.config).with_name("jobs.cfg").write_text("vzdump: old\n\tschedule yearly\n\tstorage nas\n\tall 1\n\tenabled 0\n")
+
+    def do_backup_without_kernel(self) -> None:
+        """Backs up the guest with a kernel that is a file of its node, and deletes that file."""
+        kernel, xml = Path(self.tmp, "kernel"), Path(self.tmp, "web.xml")
+        kernel.touch()
+        self.virsh("destroy", "web")
+        domain = self.definition()
+        ET.SubElement(domain.find("os"), "kernel").text = str(kernel)
+        xml.write_bytes(ET.tostring(domain))
+        self.virsh("define", str(xml))
+        self.back_up()
+        kernel.unlink()
 
     def do_virsh(self, *words):
         return self.virsh(*words)

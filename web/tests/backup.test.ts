@@ -107,3 +107,17 @@ test('editing a job does not make it incremental', async ({ page }) => {
   await act(page, 'old', 'Edit', { 'Backups in a chain': '14' });
   expect(await control('api', 'GET', '/cluster/backup/old')).toMatchObject({ chain: 14 });
 });
+
+test("a guest that can't start is not called restored", async ({ visitor }) => {
+  await control('backup_without_kernel');
+  await logIn(visitor, 'root@pam');
+  await visitor.goto('/backup');
+  await openBackup(visitor, 'Restore', 2);
+  await send(visitor, { Storage: 'two', 'New name': 'web3' });
+  await see(dialog(visitor), 'will not start on this node yet');
+  await send(visitor);
+  const result = await takeResult(visitor);
+  expect(result).toContain("The guest web3 is defined, but can't start yet.");
+  expect(result).toContain('there is no file');
+  expect(result).not.toContain('is restored');
+});

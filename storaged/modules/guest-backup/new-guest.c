@@ -386,5 +386,6 @@ json_object *new_guest_to_json(const NewGuest *x)
                         disks, JSON_OBJECT(J_STRING("slot", slot), J_STRING("volid", json_get_string(target, "to"))));
         if (!x->trial)
                 return JSON_OBJECT(J_VALUE("disks", disks));
-        return JSON_OBJECT(J_STRING("name", x->name), J_STRING("uuid", x->uuid), J_VALUE("disks", disks));
+        return JSON_OBJECT(J_STRING("name", x->name), J_STRING("uuid", x->uuid), J_VALUE("disks", disks),
+                           J_COPY("lacks", x->trial));
 }

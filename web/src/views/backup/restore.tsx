@@ -12,12 +12,19 @@ import { t } from './texts';
 /** The result of the task. It has a name if a guest was defined. */
 interface Restored {
   name?: string;
+  /** What the node lacks to start the guest. The task also logs it as a warning. */
+  lacks?: string;
   disks: { slot: string; volid: string }[];
 }
 
-const Result = ({ name, disks, node }: Restored & { node: string }) => (
+function tellOutcome(name?: string, lacks?: string) {
+  if (!name) return t('disksRestored');
+  return t(lacks ? 'guestCannotStart' : 'guestRestored', { name });
+}
+
+const Result = ({ name, lacks, disks, node }: Restored & { node: string }) => (
   <>
-    <p>{name ? t('guestRestored', { name }) : t('disksRestored')}</p>
+    <p>{tellOutcome(name, lacks)}</p>
     <dl className="facts">
       {name && (
         <Fact term={word('name')}>

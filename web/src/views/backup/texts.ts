@@ -134,6 +134,12 @@ export const t = catalogue({
     '客户机 {name} 已恢复，当前处于停止状态。',
     'Машину {name} відновлено; її зупинено.',
   ],
+  guestCannotStart: [
+    "The guest {name} is defined, but can't start yet.",
+    'Der Gast {name} ist definiert, kann aber noch nicht starten.',
+    '客户机 {name} 已定义，但暂时无法启动。',
+    'Машину {name} визначено, але вона поки не може запуститися.',
+  ],
   disksRestored: [
     'To use a restored disk, choose “Attach a volume” on the page of a guest.',
     'Um eine wiederhergestellte Disk zu nutzen, wählen Sie auf der Seite eines Gastes „Volume anhängen“.',
