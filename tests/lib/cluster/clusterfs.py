@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The cluster of cluster.py, but /etc/pve of each node is a clusterfs of its own instead of one shared directory."""
+import contextlib
 import os
 import signal
 import subprocess
@@ -63,9 +64,11 @@ class FsNode(Node):
             raise AssertionError(f"{self.name}: a sanitizer speaks in clusterfs.log:\n{text[-4000:]}")
 
     def is_writable(self):
+        probe = os.path.join(self.pve, f"probe-{self.name}")
         try:
-            os.mkdir(os.path.join(self.pve, f"probe-{self.name}"))
-            os.rmdir(os.path.join(self.pve, f"probe-{self.name}"))
+            with contextlib.suppress(FileExistsError):  # the node lost its quorum in the middle of an earlier call
+                os.mkdir(probe)
+            os.rmdir(probe)
             return True
         except OSError:
             return False
