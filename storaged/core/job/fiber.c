@@ -22,6 +22,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 
@@ -35,8 +36,6 @@
 #endif
 #if __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
-
-#include "base/alloc.h"
 #else
 #define VALGRIND_STACK_REGISTER(start, end) 0
 #define VALGRIND_STACK_DEREGISTER(id) ((void) (id))
