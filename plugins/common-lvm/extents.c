@@ -256,7 +256,9 @@ bool extent_map_is_from_pvmove(const ExtentMap *map)
 
         while (top && !str_eq(top->key, "description"))
                 top = top->sib;
-        command = top ? str_skip(to_text(top->v), "Write from ") : NULL;
+        /* A command's first commit says "Write from COMMAND.", and its second one "Write[2] from COMMAND.". */
+        command = top ? str_skip(to_text(top->v), "Write") : NULL;
+        command = command ? str_skip(command + strspn(command, "[0123456789]"), " from ") : NULL;
         if (!command)
                 return false;
         len = strcspn(command, " .");

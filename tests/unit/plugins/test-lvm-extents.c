@@ -57,13 +57,14 @@ static void sectors_are_found_and_free_space_is_told_from_used(void **state)
 static void only_pvmove_counts_as_the_author_of_a_move(void **state)
 {
         static const struct {
-                const char *command;
+                const char *description;
                 bool is_pvmove;
         } cases[] = {
-                { "pvmove -i1 /dev/sdb", true },
-                { "/sbin/pvmove", true },
-                { "lvpoll --interval 15 --polloperation pvmove ibm/pvmove0", true },
-                { "vgcfgrestore -f before-pvmove ibm", false },
+                { "Write from pvmove -i1 /dev/sdb", true },
+                { "Write[2] from pvmove -i1 /dev/sdb", true }, /* the last commit of a move */
+                { "Write from /sbin/pvmove", true },
+                { "Write[12] from lvpoll --interval 15 --polloperation pvmove ibm/pvmove0", true },
+                { "Write from vgcfgrestore -f before-pvmove ibm", false },
         };
 
         (void) state;
@@ -71,7 +72,7 @@ static void only_pvmove_counts_as_the_author_of_a_move(void **state)
                 AUTO(extent_map_freep) ExtentMap *map = NULL;
                 char text[sizeof(metadata) + 128];
 
-                (void) snprintf(text, sizeof(text), "%sdescription = \"Write from %s.\"\n", metadata, cases[i].command);
+                (void) snprintf(text, sizeof(text), "%sdescription = \"%s.\"\n", metadata, cases[i].description);
                 map = extent_map_parse(text);
                 assert_int_equal(extent_map_is_from_pvmove(map), cases[i].is_pvmove);
         }
