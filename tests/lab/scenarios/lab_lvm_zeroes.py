@@ -171,10 +171,10 @@ class Zeroes(ThinCase):
         disk = self.sh("ls /sys/bus/pseudo/drivers/scsi_debug/adapter0/host*/target*/*/block")
         wwid = self.sh(f"/lib/udev/scsi_id -g /dev/{disk}")
         self.sh("pvesm lun scan")
-        self.sh(f"! multipath -ll | grep {wwid} || until test -e /dev/mapper/{wwid}; do sleep 1; dmsetup mknodes; done")
+        self.sh(f"multipath -a /dev/{disk}; multipath /dev/{disk} || true; until test -e /dev/mapper/{wwid}; do sleep 1; dmsetup mknodes; done")
         said = self.on(1, f"pvesm lun test {wwid} --confirm {wwid} --nodes n1 2>&1", timeout=PATIENCE)[1]
         self.assertRegex(said, "zeroed blocks read as zeroes +FAILED +a zeroed block still has data")
-        self.sh(f"pvesm lun-test remove {wwid}; d=/dev/mapper/{wwid}; test -e $d || d=/dev/{disk};"
+        self.sh(f"pvesm lun-test remove {wwid}; d=/dev/mapper/{wwid};"
                 "yes | dd of=$d bs=1M count=48 iflag=fullblock oflag=direct status=none; vgcreate -qy lying $d;"
                 "pvesm add lvm lying --vgname lying --nodes n1; pvesm alloc lying 100 '' 32M")
         self.addCleanup(self.sh, "pvesm deactivate lying:vm-100-disk-0")
