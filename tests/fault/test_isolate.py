@@ -83,7 +83,7 @@ class Isolate(LeavingTest, SeparateTest):
         self.restart(self.node, kill_at(ON_NODE[0]))
         self.wait_cluster(self.nodes)
         upid = self.first.d.post(self.url + "/isolate", confirm=self.node.name)
-        for point, following in zip(ON_NODE, ON_NODE[1:] + ["none"]):
+        for point, following in zip(ON_NODE, [*ON_NODE[1:], None]):
             wait_until(lambda: not self.node.d.is_running(), f"the node reaches {point}", PATIENCE, 0.05)
             self.assertEqual(self.node.d.process.returncode, -9)
             self.node.d.kill()
@@ -91,7 +91,7 @@ class Isolate(LeavingTest, SeparateTest):
                 self.node.power_off()
                 self.node.start_services()
             self.check_never_half()
-            self.node.start(env=kill_at(following), ready=following == "none")
+            self.node.start(env=kill_at(following) if following else None, ready=not following)
         self.assertEqual(self.first.d.wait_task(upid, PATIENCE)["exitstatus"], "OK")
         self.check_both_sides()
         print(f"      {len(ON_NODE)} crashes")

@@ -51,12 +51,13 @@ class Killed(MachinesTest):
             points = CREATE if n.id == 1 else JOIN
             self.boot(n, f"{points[0]}=stop")
             self.begin(n)
-            for point, following in zip(points, [*points[1:], "none"]):
+            for point, following in zip(points, [*points[1:], None]):
                 self.wait_held(n, point)
                 kill(n)
                 if n.id > 1 and point in WITHOUT_VOTE:
                     self.assertTrue(self.nodes[0].is_writable(), point)
-                restart(n, env={"STORAGED_FAULTS": f"{following}=stop"}, ready=False)  # it may reach that point before it is ready
+                faults = {"STORAGED_FAULTS": f"{following}=stop"} if following else None
+                restart(n, env=faults, ready=False)  # it may reach that point before it is ready
                 if point in ("join.admitted", points[-1]):
                     n.d.wait_ready()
                 if point == "join.admitted":  # it had not begun to change anything
