@@ -90,7 +90,8 @@ class ByHand(ThinCase):
             self.assertIn("vm-309-disk-0", self.on(2, "pvesm doctor")[1])
         self.run_on(1, f"qemu-io -f raw -t none -c 'read -P 9 0 1M' {device}; pkill -F /run/holder.pid")
         self.assertNotIn(f"'{volume}' has followed pvmove", self.run_on(2, "cat /run/storaged.log"))
-        self.run_on(1, f"pvesm deactivate {volume}; pvesm free {volume}")
+        self.run_on(2, "pvesm vg abandon ibm vm-309-disk-0")
+        wait_until(lambda: self.on(1, f"pvesm deactivate {volume} && pvesm free {volume}")[0] == 0, "the migration ends", PATIENCE, 2)
 
     def test_a_pvmove_that_was_too_quick_to_be_seen_is_repaired_too(self):
         volume = self.raw_volume_on_lun_2(308)
