@@ -180,7 +180,7 @@ class Guests(WithLibvirt, DaemonTest):
         old = self.stored().replace(">web<", ">old<").replace("-1111-", "-2222-").replace(self.d.path(self.volid), self.d.path(freed))
         pathlib.Path(self.tmp, "old.xml").write_text(old)
         self.virsh("define", self.tmp + "/old.xml")
-        self.d.pvesm("free", freed)
+        self.d.pvesm("free", freed, "--force")
         self.assertNotEqual(self.move(self.volid, "two"), freed)
 
     def test_a_disk_with_copy_on_read_moves_only_while_it_is_stopped(self):
