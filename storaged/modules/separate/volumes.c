@@ -283,6 +283,11 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
 
 /* --- checking the copies before the old volumes are deleted, which may be weeks after the move */
 
+static bool is_template(const char *volid)
+{
+        return str_skip(volid_get_file_name(volid), "base-") != NULL;
+}
+
 static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
@@ -290,7 +295,7 @@ static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid
         TRY(move_stat(j, volid, &stat, err));
         if (!g->is_running && str_eq(stat.format, "invalid"))
                 return error_set(err, -EBADMSG, MSG(HEADER_CANNOT_READ, "its header can't be read"));
-        if (g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
+        if (g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) || is_template(volid))
                 return 0;
         get_storage(volid, id);
         if (!path_is_local(stat.path))
@@ -511,6 +516,16 @@ static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storag
                           err);
 }
 
+/* A template never changes, so one that stays for the cluster's linked clones is not outdated, and can be cloned. */
+static int release_template(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        int r = v->is_kept && is_template(v->volid) ? job_move_unmark(j, v->volid, err) : 0;
+
+        if (r < 0 && r != -ENOENT)
+                separation_log(j, s, "  %s still counts as moved: %s", v->volid, err->text);
+        return job_check_stop(j, err);
+}
+
 int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
@@ -525,5 +540,6 @@ int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
         }
         if (r < 0)
                 return r;
+        TRY(each_volume(j, s, BASES_FIRST, release_template, err));
         return separation_found(s, MSG(OF_DELETED, "%zu of %zu deleted"), n - n_kept, n);
 }
