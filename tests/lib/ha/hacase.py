@@ -81,10 +81,10 @@ class HaNode(FsNode):
         boot = ("unshare", "-m", "sh", "-c", f'mount --bind {self.root}/boot_id /proc/sys/kernel/random/boot_id && exec "$@"', "sh")
         return super().start(*args, env={**self.lab.env, **(env or {})}, wrapper=(*boot, *wrapper), **more)
 
-    def power_on(self):
+    def power_on(self, build=None):
         with self.power:
             self.boot()
-        self.start(*self.lab.arguments)
+        self.start(*self.lab.arguments, build=build)
 
     def kill_guests(self):
         for path in self.units.glob("*.pid"):

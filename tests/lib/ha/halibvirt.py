@@ -50,8 +50,8 @@ class LibvirtNode(HaNode):
     def has(self, name):
         return Path(self.root, f"etc/libvirt/qemu/{name}.xml").exists()
 
-    def power_on(self):
-        super().power_on()
+    def power_on(self, build=None):
+        super().power_on(build)
         self.libvirtd.start()
 
     def pid_of(self, name):

@@ -60,6 +60,19 @@ class Mixed(LibvirtCase):
         self.assertEqual((Published(self.n3).record()["owner"], self.n1.pid_of("web")), ("n1", pid))
         self.fail_over()
 
+    def test_the_previous_release_drops_a_guest_that_was_recovered_from_it(self):
+        self.arguments = (*self.arguments, "--gone-after", "1")
+        self.run_release(None, self.n2, self.n3)
+        self.run_release(self.previous, self.n1)
+        records = Path(self.n2.pve, "priv/storaged")
+        self.wait(lambda: all(any(records.glob(kind + "/*")) for kind in ("domains", "definitions")), "the guest is published")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.d.pvesm("guest", "recover", "web", check=False).rc == 0, "n1 counts as gone")
+        self.n1.power_on(build=self.previous)
+        self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
+        self.assertTrue(self.n2.runs("web"))
+
 
 class SeveralDefinitions(LibvirtCase):
     def test_ha_does_not_adopt_an_outdated_definition(self):
