@@ -54,17 +54,27 @@ class Trouble(ThinCase):
         self.assertEqual((self.run_on(1, place), self.run_on(1, "wipefs /dev/ibm/vm-102-disk-0")), (before, ""))
         self.run_on(1, "pvesm deactivate ibm:vm-102-disk-0")
 
-    def test_4_a_disk_grows_while_udev_hangs_on_another_node(self):
-        guest = self.filler(110, 24)
+    def grow_while_udev_hangs(self, vmid, script, device):
+        """The last command of the script activates the device on node 2, and then waits for udev."""
+        guest = self.filler(vmid, 24)
         self.run_on(2, "pvesm activate ibm:vm-100-disk-0; udevadm control --stop-exec-queue")
         try:
-            self.run_on(2, "pvesm resize ibm:vm-100-disk-0 16M; setsid pvesm alloc ibm 111 '' 4M --format qcow2 > /dev/null 2>&1 < /dev/null &")
-            self.until(2, "dmsetup ls | grep ibm-vm--111--disk--0")  # it is activated to write its header, and udev hangs
+            self.run_on(2, script + " > /dev/null 2>&1 < /dev/null &")
+            self.until(2, f"dmsetup ls | grep {device}")
             self.assertEqual(self.run_on(1, MARKS), "")
             guest.start(1)
             guest.finish()
         finally:
             self.run_on(2, "udevadm control --start-exec-queue")
+        self.until(2, "! pgrep -x pvesm")
+
+    def test_4_a_disk_grows_while_udev_hangs_on_another_node(self):
+        self.run_on(2, "pvesm set ibm --zero-new-space 0")  # then an enlargement needs no new device
+        self.addCleanup(self.run_on, 2, "pvesm set ibm --delete zero-new-space")
+        self.grow_while_udev_hangs(110, "pvesm resize ibm:vm-100-disk-0 16M; setsid pvesm alloc ibm 111 '' 4M --format qcow2", "ibm-vm--111--disk--0")
+
+    def test_4_a_disk_grows_while_udev_holds_up_the_zeroing_on_another_node(self):
+        self.grow_while_udev_hangs(114, "setsid pvesm resize ibm:vm-100-disk-0 20M", "ibm-zero--vm--100--disk--0")
 
     def test_4_a_disk_grows_while_the_lock_is_held_and_a_voter_has_never_run_storaged(self):
         lock = "/etc/pve/priv/lock/storage-ibm"
