@@ -127,9 +127,10 @@ class Proof(Nodes):
                 verdict = n3.d.post("/storage", dry_run=1, type="dir", path=self.pool, nodes=nodes)
                 self.assertEqual((verdict["ok"], verdict["shared"]), (1, shared))
             self.assertEqual(os.listdir(self.pool), [])
-        for n in (n1, n3):
+        # On n3 the path is a mount point, so the new storage gets is_mountpoint, and the other nodes can't reach it.
+        for n, reason in (n1, "n3"), (n3, "node 'n1' can't reach it"):
             message = self.fails(n.d.request("POST", "/storage", definition))
-            self.assertIn("n3", message)
+            self.assertIn(reason, message)
             self.assertIn("--force", message)
             self.assertEqual(n.d.get("/storage", type="dir"), [s for s in n.d.get("/storage") if s["storage"] == "local"])
             self.no_marks()

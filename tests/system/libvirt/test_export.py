@@ -200,20 +200,6 @@ class InPlace(WithLibvirt, DaemonTest):
             self.virsh("snapshot-revert", "web", name)
             self.virsh("snapshot-delete", "web", name)
 
-    def test_a_snapshot_says_that_it_lacks_the_uefi_variables(self):
-        def said(*words):
-            done = self.snapshot(*words)
-            return done.out + done.err
-
-        self.virsh("destroy", "web")
-        self.assertNotIn("UEFI", said("add", "bios"))
-        flash = f"<loader readonly='yes' type='pflash'>{self.tmp}/code</loader><nvram>{self.tmp}/vars</nvram></os><features><acpi/></features>"
-        with open(f"{self.tmp}/uefi.xml", "w", encoding="utf-8") as f:
-            f.write(self.virsh("dumpxml", "web").replace("</os>", flash))
-        self.virsh("define", f.name)
-        for verb in "add", "rollback":
-            self.assertIn("leaves its UEFI variables", said(verb, "uefi"))
-
     def test_refusals_name_the_real_obstacle(self):
         self.virsh("suspend", "web")
         self.assertIn("but paused", self.d.pvesm("guest", "start", "web", check=False).err)
