@@ -7,7 +7,7 @@ import random
 import re
 
 from tests.bench.soak import mixed_request
-from tests.lib.base.harness import BUILD, DaemonTest, main, needs_program
+from tests.lib.base.harness import BUILD, REPO, DaemonTest, main, needs_program
 
 
 @needs_program("valgrind")
@@ -18,6 +18,7 @@ class Valgrind(DaemonTest):
         os.makedirs(self.root)
         d = self.start_daemon(deadline=120, env={"LD_PRELOAD": BUILD + "/tests/pidfd.so"}, wrapper=[
             "valgrind", "--trace-children=yes", "--trace-children-skip=*/qemu-img,*/getent,*/tar", "--leak-check=full",
+            f"--suppressions={REPO}/tests/valgrind/loader.supp",
             "--errors-for-leak-kinds=definite", "--child-silent-after-fork=yes", f"--log-file={self.tmp}/vg.%p"])
         d.add_dir("st")
         rng, volumes = random.Random(1), []
