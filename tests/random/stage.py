@@ -62,7 +62,8 @@ class Stage:
         os.chmod(top, 0o755)
         order = {**self.order, "history": str(history), "top": top, "limit": limit, "overlap": overlap, "scale": scale}
         if any(option.startswith("old") for option in history.options):
-            order["old"] = run(f"{REPO}/tests/upgrade/release", "previous", timeout=None).out.strip()
+            generated = ["pve/Storaged/AddedProperties.pm"] if history.owner == "pve" else []
+            order["old"] = run(f"{REPO}/tests/upgrade/release", "previous", *generated, timeout=None).out.strip()
         argv = [sys.executable, os.path.abspath(__file__)]
         if history.owner == "model":
             order["is_lab"] = bool(volume_sites.KINDS[history.layout].lab)
