@@ -14,7 +14,9 @@ test('a fence that a storage cannot make is one task, which names that storage',
 
   await page.goto('/storage');
   await button(problems(page), 'Fence n3…').waitFor();
-  expect(await problems(page).innerText()).not.toMatch(/pvesm|`/);
+  // The button replaces the command that fences. The only command left is in the storage's own reason.
+  const text = await problems(page).innerText();
+  expect(text.match(/pvesm \w+ \w+|`/g)).toEqual(['pvesm fencing prepare']);
   await checkLooks(page, 'advice-button');
 
   await page.goto('/nodes/n3');
