@@ -471,8 +471,8 @@ def remove_snapshots(w, step, disks, command):
     before, mark, is_gone = [disk.snapshots[step.name] for disk in disks], w.faults_mark(), True
     try:
         carry_out(w, step, command)
-    except Refused:
-        is_gone = w.was_disturbed(mark)
+    except Refused as refusal:
+        is_gone = w.was_disturbed(mark) or "was removed from only some of the disks" in str(refusal)
         raise
     finally:
         for disk, states in zip(disks, before):

@@ -386,12 +386,25 @@ static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error 
         return live_run(j, TAKE(one), limit, err);
 }
 
+/* The guest may start between two disks, for example. The repeated command then removes the snapshot under it. */
+static int explain_partial_removal(const Command *c, int r, struct storaged_error *err)
+{
+        const struct storaged_error why = *err;
+
+        return error_quote(
+                err, r, &why,
+                MSG(SNAPSHOT_PARTLY_REMOVED,
+                    "snapshot '%s' was removed from only some of the disks, so repeat the command. It stopped at: %s"),
+                c->request.name, why.text);
+}
+
 /*
  * Removes the snapshot from all disks. A concurrent command is refused first, because it would overwrite the removal
  * records of the running command.
  */
 static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
 {
+        bool has_removed_any = false;
         int r = 0;
 
         TRY(change_check_no_journal(j, c->change, err));
@@ -413,13 +426,14 @@ static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
                         continue;
                 if (r >= 0)
                         r = remove_from_disk(j, c, i, err);
+                has_removed_any |= r >= 0;
                 if (r < 0) {
                         job_undo(j);
                         has_guest_ended = c->found->is_running && guest_process_has_ended(c->change->process, 0);
                 }
                 job_removal_end(j, c->disk_refs.items[i]->volid, has_guest_ended ? -ESRCH : r);
         }
-        return r;
+        return r < 0 && has_removed_any ? explain_partial_removal(c, r, err) : r;
 }
 
 /*

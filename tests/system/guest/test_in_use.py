@@ -172,6 +172,19 @@ class Rollback(DaemonTest):
         self.assertEqual(os.listdir(os.path.dirname(self.paths[1])), [os.path.basename(self.paths[1])])
         self.assertNotIn("can't finish the removal", self.d.log.rpartition("ready on")[2])
 
+    def test_a_removal_that_fails_at_its_second_disk_says_so(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        write_conf(self.d, 100, "scsi0: {1}\nscsi1: {0}\n".format(*self.volids))  # the chain comes first
+        failing = pathlib.Path(self.tmp, "qemu-img")
+        failing.write_text(f'#!/bin/sh\n[ $1 = snapshot ] && mkdir {self.tmp}/failed && exit 1\nexec /usr/bin/qemu-img "$@"\n')
+        failing.chmod(0o755)
+        self.d.stop()
+        self.start_daemon(env={"PATH": f"{self.tmp}:{os.environ['PATH']}"})
+        command = ("guest", "snapshot", "remove", "100", "before")
+        self.assertIn("'before' was removed from only some of the disks, so repeat", self.d.pvesm(*command, check=False).err)
+        self.d.pvesm(*command)
+        self.assertNotIn("before", self.d.pvesm("guest", "snapshot", "list", "100").out)
+
     def test_no_second_command_stops_a_removal_between_two_disks(self):
         self.prepare("--snapshot-as-volume-chain", "1")
         write_conf(self.d, 100, "scsi0: {1}\nscsi1: {0}\n".format(*self.volids))  # the chain comes first
