@@ -56,10 +56,15 @@ static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm
 /*
  * Writes LVM's activation settings. While we hold the cluster-wide lock for metadata changes, LVM is told not to wait
  * for udev. Instead, lvm_create(), lvm_remove() and lvm_rename_lv() wait after they have released that lock.
+ *
+ * A conversion to sanlock has to wait, because it creates the volume with the leases, and opens it at once. No volume
+ * of the group is active then, so no guest waits for the lock.
  */
-static void write_activation(FILE *f, enum lvm_access kind)
+static void write_activation(FILE *f, const char *command, enum lvm_access kind)
 {
-        (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_LOCKED ? " udev_sync=0" : "");
+        const bool waits_for_udev = kind != LVM_WRITES_LOCKED || strstr(command, "--locktype sanlock");
+
+        (void) fprintf(f, "activation { monitoring=0%s } ", waits_for_udev ? "" : " udev_sync=0");
 }
 
 /*
@@ -78,7 +83,7 @@ void settings_write(FILE *f, const LvmCmd *c, const char *command, enum lvm_acce
         (void) fputs(" --config '", f);
         write_devices(f, c);
         write_backup(f, c, command, kind);
-        write_activation(f, kind);
+        write_activation(f, command, kind);
         write_global(f, c, command);
         (void) fputs("report { time_format=\"%s\" list_item_separator=\",\" }'", f);
 }
