@@ -435,6 +435,8 @@ class Leave(Steps):
         self.everywhere(self.manual.block("howto/leave.md", "iscsiadm"))
         self.run_block(1, "--setautoactivation")
         self.run_block(1, "virsh dumpxml")
+        for n in self.NODES:  # step 11 finds nothing left to replace
+            self.assertEqual(self.attempt(n, self.manual.command("howto/leave.md", "grep -E")), (1, ""))
 
     def remove_reservation_keys(self):
         path = "/dev/" + self.sh(1, f"ls /sys/block/$(basename $(realpath /dev/mapper/{san.wwid(1)}))/slaves").split()[0]
