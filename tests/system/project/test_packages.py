@@ -98,7 +98,7 @@ class Release(unittest.TestCase):
     @needs_clone
     @needs_web
     def test_web_interface_is_installed_from_the_tarball_without_node(self):
-        run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
+        run("tar", "-C", self.dir, "-xf", make("dist", f"TARBALL={self.dir}/source.tar.gz").out.splitlines()[-1])
         tree = self.dir / f"storaged-{debs.version()}"
         install = ["install-web", "HAVE_NPM=", f"DESTDIR={self.dir}"]
         make(*install, cwd=tree)
@@ -133,7 +133,8 @@ class Release(unittest.TestCase):
     @needs_web
     @needs_program("reuse")
     def test_bill_of_materials(self):
-        text = Path(make("sbom", f"B={self.dir}").out.splitlines()[-1]).read_text(encoding="utf-8")
+        make("sbom", f"TARBALL={self.dir}/source.tar.gz", f"SBOM={self.dir}/source.spdx")
+        text = (self.dir / "source.spdx").read_text(encoding="utf-8")
         entry = text.split("FileName: ./storaged/main.c\n")[1].split("\n\n")[0]
         self.assertIn(hashlib.sha1(run("git", "show", "HEAD:storaged/main.c", cwd=REPO).out.encode()).hexdigest(), entry)
         self.assertEqual(text.count("\nLicenseInfoInFile: GPL-2.0-or-later\n"), text.count("\nFileName: "))
@@ -147,7 +148,7 @@ class Release(unittest.TestCase):
     @needs_clone
     @needs_root()
     def test_packages_from_the_tarball_without_root_or_network(self):
-        run("tar", "-C", self.dir, "-xf", make("dist", f"B={self.dir}").out.strip())
+        run("tar", "-C", self.dir, "-xf", make("dist", f"TARBALL={self.dir}/source.tar.gz").out.splitlines()[-1])
         tree = self.dir / f"storaged-{debs.version()}"
         run("chown", "-R", "nobody", self.dir)
         run("unshare", "--net", "setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--reset-env",
