@@ -92,6 +92,8 @@ class Player:
         (outcome,) = pveplugin.outcomes(self.sh(node, (f"PVE_MIGRATED_FROM={source} " if source else "") + shlex.join(argv)))
         if outcome.error and "can't be asked" not in outcome.error:
             raise Refused(outcome.error + "".join(outcome.warnings))
+        fences = tuple(f"storaged has fenced node '{dead}' on " for dead in self.dead)  # a takeover announces its fence
+        outcome.warnings = [text for text in outcome.warnings if not text.startswith(fences)]
         result = pveplugin.result_of(outcome, call)
         if call[0] not in QUESTIONS:
             ends = re.search("activate|free|delete|import|rename|base", call[0])
