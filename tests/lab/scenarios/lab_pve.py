@@ -101,6 +101,10 @@ class Leases(LvmPlayer, LabCase):
     KIND, LOCKING, OWN = "pl", "none", "recovery"
     UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "none", "--cluster", "--storaged")
 
+    def do_die(self, node):
+        super().do_die(node)
+        self.unannounced.append(node)
+
 
 class Dlm(LvmPlayer, LabCase):
     KIND, LOCKING, OWN = "pd", "dlm", "recovery"

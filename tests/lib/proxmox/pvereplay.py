@@ -70,6 +70,7 @@ class Player:
 
     def play(self, name):
         self.chapter, self.volumes, self.homes, self.dead = CHAPTERS[name], {}, {}, set()
+        self.unannounced = []  # the dead nodes whose fence the next activation must announce
         self.new = {}  # volume -> the node that still has it active from its allocation
         for number, line in self.chapter.lines:
             node, *words = line.split()
@@ -92,8 +93,10 @@ class Player:
         (outcome,) = pveplugin.outcomes(self.sh(node, (f"PVE_MIGRATED_FROM={source} " if source else "") + shlex.join(argv)))
         if outcome.error and "can't be asked" not in outcome.error:
             raise Refused(outcome.error + "".join(outcome.warnings))
-        fences = tuple(f"storaged has fenced node '{dead}' on " for dead in self.dead)  # a takeover announces its fence
-        outcome.warnings = [text for text in outcome.warnings if not text.startswith(fences)]
+        if call[0] == "activate_volumes" and self.unannounced:
+            announcement = f"storaged has fenced node '{self.unannounced.pop()}' on "
+            self.assertEqual([text[:len(announcement)] for text in outcome.warnings], [announcement])
+            outcome.warnings = []
         result = pveplugin.result_of(outcome, call)
         if call[0] not in QUESTIONS:
             ends = re.search("activate|free|delete|import|rename|base", call[0])
