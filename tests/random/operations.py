@@ -472,7 +472,8 @@ def remove_snapshots(w, step, disks, command):
     try:
         carry_out(w, step, command)
     except Refused as refusal:
-        is_gone = w.was_disturbed(mark) or "was removed from only some of the disks" in str(refusal)
+        # A guest that starts while the removal is held stops it between two disks.
+        is_gone = w.was_disturbed(mark) or (step.hold and "was removed from only some of the disks" in str(refusal))
         raise
     finally:
         for disk, states in zip(disks, before):
