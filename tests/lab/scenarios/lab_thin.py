@@ -244,9 +244,9 @@ class Growth(ThinCase):
 
     def test_a_move_keeps_the_size_of_a_full_image_that_was_enlarged(self):
         self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1; pvesm remove files")
-        self.run_on(1, """pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; V=ibm:vm-136-disk-0.qcow2
+        self.run_on(1, """pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; V=ibm:vm-142-disk-0.qcow2
             mkdir /run/files; pvesm add dir files --path /run/files --content images
-            pvesm alloc ibm 136 vm-136-disk-0.qcow2 8M --format qcow2; pvesm activate $V; qemu-img resize /dev/ibm/vm-136-disk-0.qcow2 64M
+            pvesm alloc ibm 142 vm-142-disk-0.qcow2 8M --format qcow2; pvesm activate $V; qemu-img resize /dev/ibm/vm-142-disk-0.qcow2 64M
             pvesm deactivate $V; pvesm move $V files --delete 1""")
         self.assertEqual([row["size"] for row in json.loads(self.run_on(1, "pvesm list files --output-format json"))], [64 * MIB])
 
