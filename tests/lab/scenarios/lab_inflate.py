@@ -166,6 +166,7 @@ class OneNode(InflateCase):
 
     def test_an_overcommitted_group_is_left_unchanged(self):
         small, large = self.disk(105), self.disk(106, ["first"], size=1024)
+        self.restart(1)  # the daemon may still be extending the disk that was written last
         seqno = self.seqno()
         plan = self.plan("ibm", 1)
         self.assertEqual([disk["volid"] for disk in plan["disks"]], [small, large])
