@@ -19,16 +19,20 @@
 
 #include "base/message.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "common/text.h"
 #include "multipath/apply.h"
 #include "multipath/conf.h"
 #include "multipath/daemon.h"
 #include "multipath/partitions.h"
 #include "multipath/queueing.h"
+#include "multipath/recheck.h"
 #include "wire/json-rows.h"
 
 #define DROP_IN_RECHECK "storaged-recheck.conf"
 #define DROP_IN_KEYS "storaged-keys.conf"
+#define ONE_DEFAULT(key, value) \
+        "# Made by storaged for the LUNs of its storages.\ndefaults {\n        " key " \"" value "\"\n}\n"
 #define RECONFIGURE_MS 30000
 #define FILE_MAX (1u << 20)
 #define TOOL_DEADLINE_MS 15000
@@ -664,16 +668,8 @@ static int replace_drop_in(Act *a, const char *drop_in, const char *text)
         return r != 0 ? r : daemon_settle(RECONFIGURE_MS, a->err);
 }
 
-/* Sets one default in a drop-in of its own, unless that exists. */
-static int add_default(Act *a, const char *drop_in, const char *key, const char *value)
+static int write_drop_in(Act *a, const char *drop_in, const char *text)
 {
-        char text[256];
-
-        if (has_file(a, drop_in))
-                return 0;
-        (void) snprintf(text, sizeof(text),
-                        "# Made by storaged for the LUNs of its storages.\ndefaults {\n        %s \"%s\"\n}\n", key,
-                        value);
         json_add_int(a->reply, "changed", 1);
         return replace_drop_in(a, drop_in, text);
 }
@@ -681,25 +677,34 @@ static int add_default(Act *a, const char *drop_in, const char *key, const char 
 /*
  * Without recheck_wwid, a path that comes back gets the writes although its LUN number now belongs to another LUN. It
  * can't be set for one LUN. The drop-in of multipath.cfg has it, too. Our drop-in is read late, so it has to go when
- * the administrator makes a setting.
+ * the administrator makes a setting. An exempt array stays in it, because its LUNs may appear late after a boot.
  */
 int act_enable_recheck(Act *a)
 {
         static const char drop_in[] = "/etc/multipath/conf.d/" DROP_IN_RECHECK;
+        AUTO(strbuf_deinit) StrBuf conf = { 0 };
+        AUTO_JSON *inventory = NULL;
+        AUTO(freep) char *old = NULL;
 
         if (is_default_decided(a, "recheck_wwid"))
                 return has_file(a, drop_in) ? replace_drop_in(a, drop_in, NULL) : 0;
-        if (has_file(a, "/etc/multipath/conf.d/" DROP_IN)) /* it is read after ours */
+        TRY(apply_read_drop_in(&(Apply) { .act = a }, DROP_IN_RECHECK, &old));
+        TRY(act_collect(a, NULL, false, &inventory));
+        strbuf_adds(&conf, old ?: ONE_DEFAULT("recheck_wwid", "yes"));
+        const bool is_on = old || has_file(a, "/etc/multipath/conf.d/" DROP_IN); /* that one is read after ours */
+        if (!recheck_add_exemptions(&conf, json_get(inventory, "luns")) && is_on)
                 return 0;
-        return add_default(a, drop_in, "recheck_wwid", "yes");
+        return strbuf_error(&conf) ?: write_drop_in(a, drop_in, conf.data);
 }
 
 /* It affects only the LUNs whose keys multipathd is told. */
 int act_enable_keys(Act *a)
 {
-        if (!has_file(a, "/run/multipathd.pid") || is_default_decided(a, "reservation_key"))
+        static const char drop_in[] = "/etc/multipath/conf.d/" DROP_IN_KEYS;
+
+        if (!has_file(a, "/run/multipathd.pid") || has_file(a, drop_in) || is_default_decided(a, "reservation_key"))
                 return 0;
-        return add_default(a, "/etc/multipath/conf.d/" DROP_IN_KEYS, "reservation_key", "file");
+        return write_drop_in(a, drop_in, ONE_DEFAULT("reservation_key", "file"));
 }
 
 /* Checks only the syntax of both files, not the node. */

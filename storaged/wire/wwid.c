@@ -218,3 +218,14 @@ bool wwid_is_same(const char *a, const char *b)
 
         return str_eq(a, b) || (wwid_read(a, x, &err) == 0 && wwid_read(b, y, &err) == 0 && str_eq(x, y));
 }
+
+bool wwid_can_be_rechecked(const char *wwid)
+{
+        const bool is_hex = wwid[strspn(wwid, "0123456789abcdef")] == '\0';
+        /* udev prefers a locally assigned NAA name to the names of other types; multipathd prefers those. */
+        const bool is_local_naa = str_skip(wwid, "33");
+        /* udev writes a binary vendor ID in hexadecimal; multipathd takes it for text. */
+        const bool is_binary_vendor_id = wwid[0] == '1';
+
+        return !is_hex || !(is_local_naa || is_binary_vendor_id);
+}

@@ -22,3 +22,8 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
 const char *wwid_in_volid(const char *volid);
 /* True if both name the same LUN. */
 bool wwid_is_same(const char *a, const char *b);
+/*
+ * False if multipathd may derive another WWID for the LUN than udev has. Its option recheck_wwid would then remove each
+ * of the LUN's paths that comes back.
+ */
+bool wwid_can_be_rechecked(const char *wwid);

@@ -665,17 +665,21 @@ while usable() != 4:
         self.assertRegex(said, "sees no target 'iqn.2026-01.lab:nobody'")
 
     def test_an_array_that_waits_longer_keeps_its_time(self):
-        """multipath's own table gives this one 60 checks. The lab's udev rule gives it a WWID that fails recheck_wwid."""
+        """multipath's own table gives this one 60 checks."""
         own = "/etc/multipath/conf.d/own.conf"
         self.addCleanup(self.must, 1, f"rm {own}; multipathd reconfigure")
-        self.must(1, "rm -f /etc/multipath/conf.d/storaged-recheck.conf")  # of an earlier test's storage
-        self.must(1, f"mkdir -p /etc/multipath/conf.d; cat > {own}", stdin=b"defaults {\n polling_interval 5\n recheck_wwid no\n}\n")
+        self.must(1, f"mkdir -p /etc/multipath/conf.d; cat > {own}", stdin=b"defaults {\n polling_interval 5\n}\n")
         self.must(1, """multipathd reconfigure; modprobe scsi_debug inq_vendor='"AIX     "' inq_product=VDASD""")
         wwid = wait_until(lambda: self.on(1, "ls /dev/mapper | grep ^3[35]3333")[1].strip(), "its map", 60, 0.5)
         unplug = f"udevadm settle; multipath -R 5 -f {wwid}; udevadm settle; modprobe -r scsi_debug"
         self.addCleanup(self.on, 1, f"pvesm lun disallow {wwid}; {unplug}")
         self.must(1, f"pvesm lun allow {wwid}")
         wait_until(lambda: f"{wwid} 60 chk" in self.must(1, "multipathd show maps raw format '%w %Q'"), "it queues for 60 checks", 30, 1)
+        # multipathd derives another WWID for it than udev, so recheck_wwid would remove a path that comes back.
+        wait_until(lambda: 'recheck_wwid "no"' in self.must(1, "multipathd show config local"), "its array is exempt", 60, 1)
+        disk = self.must(1, "ls /sys/bus/pseudo/drivers/scsi_debug/adapter0/host*/target*/*/block")
+        self.assertEqual(self.must(1, f"multipathd fail path {disk}; multipathd reinstate path {disk}").split(), ["ok", "ok"])
+        self.assertIn('recheck_wwid "yes"', self.must(1, "multipathd show config local"), "the other arrays keep it")
         self.must(1, unplug + "; echo >> /etc/pve/multipath.cfg; pvesm lun multipath")
         self.assertNotIn('no_path_retry "', self.must(1, "cat /etc/multipath/conf.d/storaged.conf"))
 

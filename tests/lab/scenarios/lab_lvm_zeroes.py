@@ -13,7 +13,6 @@ from tests.lib.lab.labthin import MIB, PATIENCE, ThinCase
 from tests.lib.proxmox import pveplugin
 
 SECRET = b"SECRET7\n"
-NO_RECHECK = "devices {\n device {\n  vendor Linux\n  product scsi_debug\n  recheck_wwid no\n }\n}\n"
 
 
 class Zeroes(ThinCase):
@@ -167,8 +166,6 @@ class Zeroes(ThinCase):
 
     def test_an_array_that_unmaps_only_whole_units_is_found_out(self):
         """scsi_debug promises zeroes after WRITE SAME with UNMAP, but ignores the parts of its units of 3 MiB."""
-        # udev and multipathd derive different WWIDs for it, so `recheck_wwid` would remove its path again and again.
-        self.sh(f"printf '{NO_RECHECK}' > /etc/multipath/conf.d/lying.conf; multipathd reconfigure")
         self.sh("modprobe scsi_debug dev_size_mb=48 lbpws=1 lbprz=1 unmap_granularity=6144; udevadm settle")
         self.addCleanup(self.sh, "pvesm remove lying")
         disk = self.sh("ls /sys/bus/pseudo/drivers/scsi_debug/adapter0/host*/target*/*/block")

@@ -107,12 +107,25 @@ static void lun_of_a_volume(void **state)
         assert_true(wwid_is_same(wwid_in_volid("fabric:nvme-eui.0025385b71b0c1d2"), "eui.0025385b71b0c1d2"));
 }
 
+static void names_that_multipathd_derives_differently(void **state)
+{
+        (void) state;
+        assert_false(wwid_can_be_rechecked("33333333000007d0"));
+        assert_false(wwid_can_be_rechecked("14945540000000000ab00001000000000"));
+        assert_true(wwid_can_be_rechecked("3600a098000000000000000000000ab01"));
+        assert_true(wwid_can_be_rechecked("35000c500a1b2c3d4"));
+        assert_true(wwid_can_be_rechecked("20017380030d10abc"));
+        assert_true(wwid_can_be_rechecked("1IET_00010001"));
+        assert_true(wwid_can_be_rechecked("eui.0025385b71b0c1d2"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_spelling_is_one_lun),
                 cmocka_unit_test(invalid_wwid_is_refused),
                 cmocka_unit_test(lun_of_a_volume),
+                cmocka_unit_test(names_that_multipathd_derives_differently),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

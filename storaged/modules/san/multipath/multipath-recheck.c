@@ -6,12 +6,15 @@
  * Each node decides for itself whether it needs the option, so it does not matter who has added the storage, or when
  * the node has joined. The option affects all multipath maps of a node, so it is not set on a node that has no storage
  * on a map, or only storages that it must leave alone (core/storage/consent.h).
+ *
+ * The option would remove the paths of some arrays (wire/wwid.h). The plugin exempts them as their LUNs appear.
  */
 #include "modules/san/multipath/multipath-recheck.h"
 
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/fs.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "base/vec.h"
@@ -21,9 +24,12 @@
 #include "core/storage/consent.h"
 #include "modules/san/lun/lun-storages.h"
 #include "wire/json-rows.h"
+#include "wire/wwid.h"
 
 #define PLUGIN "multipath"
 #define DROP_IN "/etc/multipath/conf.d/storaged-recheck.conf"
+#define CLUSTER_DROP_IN "/etc/multipath/conf.d/storaged.conf" /* made from multipath.cfg */
+#define DROP_IN_MAX (1u << 20)
 #define MULTIPATHD_PID_FILE "/run/multipathd.pid"
 
 static bool has_file(const Core *c, const char *name)
@@ -31,6 +37,28 @@ static bool has_file(const Core *c, const char *name)
         AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, name);
 
         return access(path, F_OK) == 0;
+}
+
+/* Whether storaged has written a file that may turn the option on. */
+static bool has_drop_in(const Core *c)
+{
+        return has_file(c, DROP_IN) || has_file(c, CLUSTER_DROP_IN);
+}
+
+/* Whether the inventory has a LUN that must be exempt from the option, and that the drop-in file does not name yet. */
+static bool lacks_exemption(const Core *c, json_object *inventory)
+{
+        AUTO(freep) char *path = xasprintf("%s" DROP_IN, c->paths.root), *text = NULL;
+
+        JSON_EACH (lun, json_get(inventory, "luns")) {
+                const char *wwid = json_get_string(lun, "wwid") ?: "";
+
+                if (wwid_can_be_rechecked(wwid))
+                        continue;
+                if ((!text && fs_read_file(path, DROP_IN_MAX, &text, NULL) < 0) || !strstr(text, wwid))
+                        return true;
+        }
+        return false;
 }
 
 static bool may_use_luns(const Core *c, const StorageConfig *s)
@@ -113,7 +141,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (has_file(c, DROP_IN))
+        if (has_drop_in(c))
                 return update_drop_in(j, err);
         TRY(list_storages(j, &storages, err));
         if (storages.n == 0)
@@ -127,7 +155,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 void multipath_recheck_soon(Core *c)
 {
-        if (!has_storage_for_luns(c) && !has_file(c, DROP_IN))
+        if (!has_storage_for_luns(c) && !has_drop_in(c))
                 return;
         background_task_reset_pause(c, &recheck_background_task);
         background_task_schedule(c, &recheck_background_task, 0);
@@ -136,14 +164,16 @@ void multipath_recheck_soon(Core *c)
 static void on_event(Core *c, const BackgroundEvent *e)
 {
         /* Proxmox VE's cluster file system often reports a change without naming a file. That is not worth a scan. */
-        if (e->trigger != WAKE_ON_FILE || e->path)
+        if (e->trigger == WAKE_ON_FILE && !e->path)
+                return;
+        if (e->trigger != WAKE_ON_LUNS || (lacks_exemption(c, e->inventory) && has_drop_in(c)))
                 multipath_recheck_soon(c);
 }
 
 const BackgroundTask recheck_background_task = {
         .name = "recheck",
         .id = "multipath",
-        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG | WAKE_ON_LUNS,
         .files = WATCHED_FILES(CONSENT_FILES),
         .on_event = on_event,
         .run = run,

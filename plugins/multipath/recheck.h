@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The arrays that are exempt from multipath's option recheck_wwid, because it would remove their paths. */
+#include "base/str.h"
+#include "wire/json.h"
+
+/*
+ * Appends what is missing for the LUNs of an inventory to the text of a drop-in: a section for each such array, and a
+ * comment with the WWID of each such LUN. Returns whether it has appended anything.
+ */
+bool recheck_add_exemptions(StrBuf *conf, json_object *luns);
