@@ -321,6 +321,21 @@ class Restores(WithGuests):
         self.d.request("DELETE", self.d.task(upid))
         wait_until(lambda: not scratch.exists(), "the scratch file is removed", PATIENCE)
 
+    # Guarantee: availability
+    def test_a_backup_that_is_stopped_during_a_handshake_does_not_hang_its_guest(self):
+        self.define("web", disk(self.full_volume(), "dev='vda'"))
+        self.virsh("start", "web")
+        upid = self.d.post("/nodes/localhost/qemu/web/backup", storage="nas", bwlimit=64)
+        wait_until(lambda: "copying vda" in str(self.d.task_log(upid)), "the backup runs", PATIENCE)
+        [server] = Path(self.libvirtd.top).glob("lib/libvirt/qemu/domain-*-web/nbd")
+        with socket.socket(socket.AF_UNIX) as client:
+            client.connect(str(server))
+            self.assertEqual(client.recv(8), b"NBDMAGIC")
+            self.d.delete(self.d.task(upid))
+            wait_until(lambda: not server.exists(), "no further client can connect", PATIENCE, 0.01)
+        self.assertEqual(self.d.wait_task(upid)["exitstatus"], "received interrupt")
+        self.assertIn('"running":true', self.virsh("qemu-monitor-command", "web", '{"execute":"query-status"}'))
+
     def test_a_manifest_that_is_a_pipe_is_refused(self):
         self.define("web", disk(self.volume()))
         path = self.d.path(backup := self.back_up("web"))

@@ -27,6 +27,8 @@
 #define STATE_MAX (128u << 20)
 #define END_POLL_USEC 20000
 #define END_POLLS 1500
+#define CLIENT_POLLS 100
+#define SOCKET_LIST_MAX (64u << 20)
 
 typedef struct Export {
         virDomain *domain;
@@ -296,18 +298,59 @@ static int op_begin(const Export *x)
         return r;
 }
 
-static bool is_in_our_backup(virDomain *domain)
+/* Returns libvirt's description of the running backup if storaged has begun it, or else NULL. */
+static char *describe_our_backup(virDomain *domain)
 {
         AUTO(freep) char *backup = virDomainBackupGetXMLDesc(domain, 0);
 
-        return backup && strstr(backup, "/" SCRATCH_PREFIX);
+        return backup && strstr(backup, "/" SCRATCH_PREFIX) ? TAKE(backup) : NULL;
+}
+
+static bool is_in_our_backup(virDomain *domain)
+{
+        AUTO(freep) char *backup = describe_our_backup(domain);
+
+        return backup != NULL;
+}
+
+/* The kernel lists a socket's path once for its listener, and once for each connection. */
+static bool has_clients(const char *socket)
+{
+        AUTO(freep) char *sockets = NULL, *ending = xasprintf(" %s\n", socket);
+
+        if (fs_read_file("/proc/net/unix", SOCKET_LIST_MAX, &sockets, NULL) < 0)
+                return true;
+        const char *first = strstr(sockets, ending);
+        return first && strstr(first + 1, ending);
+}
+
+/*
+ * QEMU 7.2 and its guest hang for good if the NBD server is stopped during a client's handshake. So no new client may
+ * connect, and the others get time to leave. One that stays is held up by its storage, after its handshake.
+ */
+static void dismiss_clients(const Export *x, const char *backup)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST backup, NULL, NULL, 0);
+        const char *socket = xml_get(xml_child(xmlDocGetRootElement(doc), "server"), "socket");
+
+        if (!socket)
+                return;
+        AUTO(freep) char *path = xasprintf("%s%s", x->root, socket);
+        (void) unlink(path); /* an earlier attempt may have removed it */
+        for (unsigned n = 0; n < CLIENT_POLLS && has_clients(socket); n++)
+                (void) usleep(END_POLL_USEC);
 }
 
 /* Waits until the backup is gone, because QEMU may write to the scratch files until then. */
 static int op_end(const Export *x)
 {
-        if (is_in_our_backup(x->domain) && virDomainAbortJob(x->domain) < 0)
-                return domain_fail(ACTION_MSG(TO_END_IT, "end it"), x->err);
+        AUTO(freep) char *backup = describe_our_backup(x->domain);
+
+        if (backup) {
+                dismiss_clients(x, backup);
+                if (virDomainAbortJob(x->domain) < 0)
+                        return domain_fail(ACTION_MSG(TO_END_IT, "end it"), x->err);
+        }
         if (json_get(x->args, "thaw"))
                 TRY(agent_thaw(x->domain, agent_read_freezing(x->args), x->err));
         for (unsigned n = 0; is_in_our_backup(x->domain); n++) {
