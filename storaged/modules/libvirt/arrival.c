@@ -255,8 +255,8 @@ static int check_arrival(Job *j, Arrival *a, struct storaged_error *err)
                 a->source_since_usec = now_usec();
         a->facts.source = source;
         a->facts.source_usec = now_usec() - a->source_since_usec;
-        /* Somebody may have resumed the copy here while the source was asked. */
-        if (!a->facts.has_run && TRY(read_own_copy(j, a, err)) == 0)
+        /* While the source was asked, libvirt may have finished here, or somebody may have resumed the copy here. */
+        if ((!a->facts.has_run || a->facts.needs_source) && TRY(read_own_copy(j, a, err)) == 0)
                 return 0;
         /*
          * Check again that the migration is unfinished. The source's answer may have been slow, and the guest may have
