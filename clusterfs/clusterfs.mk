@@ -37,7 +37,7 @@ $(B)/tests/fuzz/fuzz-clusterfs-%: $(B)/obj/tests/fuzz/fuzz-clusterfs-%.o $(B)/ob
 
 build-fuzz/fuzz-clusterfs-%: tests/fuzz/fuzz-clusterfs-%.c $(CLUSTERFS_LIB_SRC) build-fuzz/libfuzzed.a
 	$(if $(Q),@echo "  FUZZ    $@")
-	$(Q)clang $(CPPFLAGS_OURS) -Istoraged -I. $(FUZZ_FLAGS) -fsanitize=fuzzer -Wl,--gc-sections -o $@ $< \
+	$(Q)clang-22 $(CPPFLAGS_OURS) -Istoraged -I. $(FUZZ_FLAGS) -fsanitize=fuzzer -Wl,--gc-sections -o $@ $< \
 	   $(CLUSTERFS_LIB_SRC) build-fuzz/libfuzzed.a $(LIBS_CLUSTERFS)
 
 CLUSTERFS_UNIT := $(patsubst tests/unit/%.c,$(B)/tests/unit/%,$(wildcard tests/unit/clusterfs/test-*.c))
