@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 
-#include "base/macro.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
