@@ -6,6 +6,7 @@
 
 /*
  * Appends what is missing for the LUNs of an inventory to the text of a drop-in: a section for each such array, and a
- * comment with the WWID of each such LUN. Returns whether it has appended anything.
+ * comment that ends in the WWID of each such LUN. The daemon reads those comments to see which LUNs are new. Returns
+ * whether it has appended anything.
  */
 bool recheck_add_exemptions(StrBuf *conf, json_object *luns);

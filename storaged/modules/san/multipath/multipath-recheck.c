@@ -55,7 +55,10 @@ static bool lacks_exemption(const Core *c, json_object *inventory)
 
                 if (wwid_can_be_rechecked(wwid))
                         continue;
-                if ((!text && fs_read_file(path, DROP_IN_MAX, &text, NULL) < 0) || !strstr(text, wwid))
+                if (!text && fs_read_file(path, DROP_IN_MAX, &text, NULL) < 0)
+                        return true;
+                AUTO(freep) char *ending = xasprintf(" %s\n", wwid); /* of the plugin's comment on that LUN */
+                if (!strstr(text, ending))
                         return true;
         }
         return false;
