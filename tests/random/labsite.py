@@ -28,6 +28,7 @@ SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
 WATCHDOG_SECONDS = 30  # a busy host stops a whole node for seconds
 BOOT_NOTE = "/var/lib/storaged/locks/.boot"
+LAYER_LINK = re.compile(r"(?:/\.)*/dev/storaged/layers/([^@/]+)@([^@/]+)@[^/]+/[^/]+")  # a running guest's path to a volume, see layer-link.h
 INSTALL_QM = "ln -sf /bin/false /usr/sbin/qm"
 
 
@@ -166,7 +167,8 @@ class LabSite:
         return f"/dev/{storage}/{name.rpartition('/')[2]}"
 
     def volume_at(self, path):
-        return tuple(path.split("/")[2:])
+        link = LAYER_LINK.fullmatch(path)
+        return link.groups() if link else tuple(path.split("/")[2:])
 
     def snapshot_path(self, path, name):
         return f"{os.path.dirname(path)}/snap_{Path(path).stem}_{name}.qcow2"
