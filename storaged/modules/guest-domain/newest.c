@@ -167,8 +167,12 @@ static int is_part_of_move(Job *j, const Guest *g, const char *volid, struct sto
         return volid_is_same(v->move_state.to, volid) || guest_find_disk_ref(g, v->move_state.to);
 }
 
-/* Returns 1 if some guest or a move uses the file, even through another mount of its file system. */
-static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
+/*
+ * Returns 1 if some guest or a move uses the file, or if it was another disk of this guest, even through another mount
+ * of its file system.
+ */
+static int is_taken(Job *j, const Guest *g, const KnownLayers *known, const Inventory *all, const char *file,
+                    struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
 
@@ -179,7 +183,7 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
                 AUTO(disk_ref_deinit) DiskRef place = { 0 };
 
                 TRY(job_guest_locate(j, *path, &place, err));
-                if (has_file(g, *path, place.volid))
+                if (has_file(g, *path, place.volid) || strlist_has(known->detached, *path))
                         return 1;
                 if (place.volid && TRY(is_part_of_move(j, g, place.volid, err)))
                         return 1;
@@ -209,8 +213,8 @@ static bool is_among_backups(const Core *c, const char *file)
  * Removes backups and other guests' disks from the suspected copies of the disk in answer["copies"]. If storaged is
  * moving the volume, its recorded move state decides which copy is current instead.
  */
-static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json_object *answer,
-                               struct storaged_error *err)
+static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, const KnownLayers *known,
+                               json_object *answer, struct storaged_error *err)
 {
         json_object *copies = json_get(answer, "copies");
         AUTO(inventory_deinit) Inventory all = { 0 };
@@ -224,7 +228,7 @@ static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json
                 const bool is_backup =
                         is_among_backups(job_get_core(j), file) && !is_among_backups(job_get_core(j), disk->path);
 
-                r = state.is_moving || is_backup ? 1 : is_taken(j, g, &all, file, err);
+                r = state.is_moving || is_backup ? 1 : is_taken(j, g, known, &all, file, err);
                 if (r > 0)
                         (void) json_object_array_del_idx(copies, i, 1);
         }
@@ -287,7 +291,7 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
                 if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
                 TRY(find_newer(j, disk, known, &found, err));
-                TRY(drop_foreign_copies(j, g, disk, found, err));
+                TRY(drop_foreign_copies(j, g, disk, known, found, err));
                 TRY(newest_judge(disk, known, found, job_get_core(j)->node, err));
                 JSON_SET(tops, J_STRING(disk->slot, json_get_string(found, "overlay")));
         }

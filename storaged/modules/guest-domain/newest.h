@@ -6,10 +6,11 @@
 
 /* What is known of a guest that last ran on another node. Times are seconds since 1970. */
 typedef struct KnownLayers {
-        uint64_t time_s;        /* when the definition was last current */
-        const StrList *scratch; /* the scratch files of a running backup */
-        const StrList *mirrors; /* pairs of a disk and the target of its block job */
-        bool are_bases_idle;    /* no block job was writing to the disks' backing files */
+        uint64_t time_s;         /* when the definition was last current */
+        const StrList *scratch;  /* the scratch files of a running backup */
+        const StrList *detached; /* the images of other disks, which the guest has lost since */
+        const StrList *mirrors;  /* pairs of a disk and the target of its block job */
+        bool are_bases_idle;     /* no block job was writing to the disks' backing files */
         uint64_t published_s; /* Until when the guest's node published every change of the definition; 0 if unknown. */
         uint64_t lost_s;      /* when the guest's node was lost; with 0, there is no search for unknown copies */
         const char *override; /* for messages: how an administrator can confirm that the definition is right */

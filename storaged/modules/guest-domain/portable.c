@@ -559,6 +559,20 @@ static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p,
 }
 
 /*
+ * Records the disks that the definition `before` had in other slots than `now` has. Such a file was written until the
+ * guest's node was lost, so it would look like a copy of a disk of the same size.
+ */
+static void note_detached(const char *before, const char *now, StrList *detached)
+{
+        AUTO(domain_disks_deinit) DomainDisks old = { 0 }, present = { 0 };
+
+        alloc_check(domain_xml_read_disks(before, &old) >= 0 && domain_xml_read_disks(now, &present) >= 0);
+        VEC_EACH (disk, &old.all)
+                if (!domain_disks_find(&present, disk->slot) && !strlist_has(detached, disk->image))
+                        strlist_append(detached, disk->image);
+}
+
+/*
  * Updates what the HA profile of a stopped guest says about its last run. The definition is not marked as confirmed,
  * because a node that has taken the guest over may have rewritten it without checking the images.
  */
@@ -616,6 +630,8 @@ static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         is_changed = agreed && !domain_has_definition(&p.domain, agreed);
+        if (is_changed && !p.domain.is_active)
+                note_detached(agreed, p.domain.xml, &stored.last.detached);
         if (p.domain.is_active)
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else

@@ -189,6 +189,7 @@ static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
 {
         const KnownLayers known = { .time_s = rec->published.mtime_ns / 1000 / USEC_PER_SEC,
                                     .scratch = &STRLIST_INIT,
+                                    .detached = &STRLIST_INIT,
                                     .mirrors = &STRLIST_INIT,
                                     .lost_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
                                     .override = "power its node off and add --force",

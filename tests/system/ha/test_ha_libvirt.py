@@ -662,6 +662,26 @@ class Libvirt(LibvirtCase):
         os.utime(second)
         self.wait_not_held_back()
 
+    def test_a_disk_that_was_removed_after_the_loss_is_not_taken_for_a_copy(self):
+        self.add()
+        self.wait_reported()
+        second = self.n1.d.path(self.n1.d.alloc("shared", 100, size="1M"))  # only a new file is suspected
+        self.n1.virsh("attach-disk", "web", second, "vdb", "--config")
+        self.wait(lambda: second in Published(self.n2).read_text(), "the cluster knows the disk")
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n2.d.pvesm("ha", "set", "vm:web", "--state", "stopped")
+        self.cut_silent_n1()
+        for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
+            note.unlink()  # as after a cold start
+        os.utime(second)
+        self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has the guest")
+        self.wait_stopped()
+        heir = next(n for n in self.nodes if n.name == self.record("web")["owner"])
+        heir.d.pvesm("guest", "disk", "remove", "web", "vdb", "--node", heir.name)
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_not_held_back()
+
     def test_the_target_of_a_move_is_not_taken_for_a_copy_of_another_disk(self):
         self.add_storage("other")
         second = self.n1.d.path(self.n1.d.alloc("other", 100, "vm-100-idle.raw", size="1M"))

@@ -214,6 +214,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
         json_object *tops = json_get(args, "tops");
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         KnownLayers known = { .scratch = &profile.last.scratch,
+                              .detached = &profile.last.detached,
                               .mirrors = &profile.last.mirrors,
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
