@@ -55,7 +55,7 @@ int job_edit_begin(Job *j, const char *name, DiskEdit *ret, struct storaged_erro
                         err, -EBUSY, ABOUT(.guest = ret->guest->id),
                         MSG(DISKS_OF_SAVED_GUEST, "guest %s has saved memory: start it to change its disks"),
                         ret->guest->id);
-        return 0;
+        return job_definition_check_owner(j, ret->guest, err);
 }
 
 const DiskRef *edit_find_disk(const DiskEdit *e, const char *name, struct storaged_error *err)
@@ -122,7 +122,10 @@ int job_edit_call(Job *j, const DiskEdit *e, const char *op, json_object *args, 
 
 int job_edit_publish(Job *j, const DiskEdit *e, struct storaged_error *err)
 {
-        return e->guest->is_persistent ? job_definition_publish(j, e->guest->name, err) : 0;
+        if (!e->guest->is_persistent)
+                return 0;
+        TRY(job_definition_check_owner(j, e->guest, err));
+        return job_definition_publish(j, e->guest->name, err);
 }
 
 void job_edit_release(Job *j, const char *volid)

@@ -24,6 +24,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest-domain/switch.h"
 #include "modules/guest/volumes.h"
+#include "modules/ha-state/identity.h"
 #include "modules/ha-state/ownership.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
@@ -704,6 +705,30 @@ static int find_own_resource(Job *j, const char *name, char **ret_id, struct sto
         if (i != HA_NONE && ha_store_is_managed(&s, i) && s.records[i].owner == s.self)
                 *ret_id = xstrdup(s.policy.resources[i].section->id);
         return 0;
+}
+
+int job_definition_check_owner(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        HaUuid published;
+        int i = HA_NONE;
+
+        if (ha_is_used(job_get_core(j)))
+                TRY(job_ha_store_load_one(j, g->name, &s, &i, err));
+        if (i == HA_NONE || !ha_store_is_managed(&s, i))
+                return 0;
+        const int owner = s.records[i].owner;
+
+        if (owner == s.self || owner == HA_NONE)
+                return 0;
+        TRY(job_ha_uuid_read(j, s.policy.resources[i].section->id, &published, err));
+        if (!str_eq(published.text, g->uuid)) /* another guest of the same name */
+                return 0;
+        return error_set_about(err, -EBUSY, ABOUT(.guest = g->id),
+                               MSG(DEFINITION_IS_LEFT_OVER,
+                                   "HA has given guest %s to node '%s', and will remove this definition: change the "
+                                   "guest there"),
+                               g->id, s.policy.nodes[owner]);
 }
 
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err)

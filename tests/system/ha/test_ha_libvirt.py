@@ -682,6 +682,20 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_not_held_back()
 
+    def test_the_disks_of_a_leftover_definition_cannot_be_changed(self):
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        uuid = self.n1.virsh("domuuid", "web").out.strip()
+        Path(self.n1.root, f"var/lib/storaged/ha-definitions/vm:web.{uuid}.xml").mkdir()  # n1 can't set the definition aside, so it keeps it
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "n2 may take the guest")
+        self.wait(lambda: self.record("web").get("owner") == "n2" and self.n2.has("web"), "n2 has the guest")
+        for words in (("remove", "web", "vda"), ("add", "web", "--storage", "shared", "--size", "1M")):
+            refusal = self.n1.d.pvesm("guest", "disk", *words, "--node", "n1", check=False)
+            self.assertIn("HA has given guest web to node 'n2'", refusal.err)
+        self.assertIn(self.disk, self.n1.virsh("domblklist", "web").out)
+        self.n2.d.pvesm("guest", "disk", "add", "web", "--storage", "shared", "--size", "1M", "--node", "n2")
+        self.assertIn("vdb", Published(self.n2).read_text())
+
     def test_the_target_of_a_move_is_not_taken_for_a_copy_of_another_disk(self):
         self.add_storage("other")
         second = self.n1.d.path(self.n1.d.alloc("other", 100, "vm-100-idle.raw", size="1M"))
