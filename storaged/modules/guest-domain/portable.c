@@ -504,8 +504,12 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
                      struct storaged_error *err)
 {
         AUTO(freep) char *status = domain_read_file(job_get_core(j), "run", p->guest.name);
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
         int r = 0;
 
+        alloc_check(domain_xml_read_disks(p->domain.xml, &defined) >= 0);
+        VEC_EACH (disk, &defined.all)
+                strlist_append(&ret->images, disk->image);
         str_assign(&ret->node, job_get_core(j)->node);
         ret->has_block_job = status && strstr(status, "<blockjob ");
         ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
@@ -560,17 +564,20 @@ static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p,
 }
 
 /*
- * Records the disks that the definition `before` had in other slots than `now` has. Such a file was written until the
- * guest's node was lost, so it would look like a copy of a disk of the same size.
+ * Records the disks that were removed between the definitions `before` and `now`, so that they are not taken for copies
+ * of the remaining disks. An image that was attached only after the guest's last run may be such a copy.
  */
-static void note_detached(const char *before, const char *now, StrList *detached)
+static void note_detached(const char *before, const char *now, HaLastRun *last)
 {
         AUTO(domain_disks_deinit) DomainDisks old = { 0 }, present = { 0 };
 
         alloc_check(domain_xml_read_disks(before, &old) >= 0 && domain_xml_read_disks(now, &present) >= 0);
-        VEC_EACH (disk, &old.all)
-                if (!domain_disks_find(&present, disk->slot) && !strlist_has(detached, disk->image))
-                        strlist_append(detached, disk->image);
+        VEC_EACH (disk, &old.all) {
+                if (domain_disks_find(&present, disk->slot) || !strlist_has(&last->images, disk->image))
+                        continue;
+                if (!strlist_has(&last->detached, disk->image))
+                        strlist_append(&last->detached, disk->image);
+        }
 }
 
 /*
@@ -632,7 +639,7 @@ static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged
                 return error_oom(err);
         is_changed = agreed && !domain_has_definition(&p.domain, agreed);
         if (is_changed && !p.domain.is_active)
-                note_detached(agreed, p.domain.xml, &stored.last.detached);
+                note_detached(agreed, p.domain.xml, &stored.last);
         if (p.domain.is_active)
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else

@@ -37,8 +37,7 @@ int portable_make_profile(const Portable *p, HaProfile *ret);
  * cluster.
  */
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
-/* Returns -EBUSY if HA has given the guest to another node, so that a change of this node's definition would be lost.
- */
+/* Returns -EBUSY if HA has given the guest to another node. A change of this node's definition would be lost. */
 int job_definition_check_owner(Job *j, const Guest *g, struct storaged_error *err);
 /* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err);

@@ -57,6 +57,7 @@ static const JsonField profile_fields[] = {
         JSON_UINT(HaProfile, last.status_ns, "status-time"),
         JSON_STRINGS(HaProfile, last.mirrors, "mirrors"),
         JSON_STRINGS(HaProfile, last.scratch, "scratch"),
+        JSON_STRINGS(HaProfile, last.images, "images"),
         JSON_STRINGS(HaProfile, last.detached, "detached"),
         JSON_UINT(HaProfile, n_optional, "optional"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),

@@ -64,7 +64,8 @@ typedef struct HaLastRun {
         uint64_t confirmed_s;
         uint64_t status_ns; /* the modification time of libvirt's status file */
         StrList scratch;    /* the scratch files of a backup */
-        StrList detached;   /* the images of the disks that the definition has lost since that run */
+        StrList images;     /* the images of the definition's disks during that run */
+        StrList detached;   /* those of `images` whose disks have been removed since */
         bool has_block_job;
         bool has_idle_bases; /* block jobs were running, but none was committing data into a base image */
         bool is_taking_snapshot;

@@ -682,6 +682,24 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_not_held_back()
 
+    # Guarantee: no-lost-write
+    def test_a_copy_that_was_attached_by_mistake_still_holds_the_guest_back(self):
+        self.add_and_silence_n1()
+        self.n2.d.pvesm("ha", "set", "vm:web", "--state", "stopped")
+        self.cut_silent_n1()
+        for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
+            note.unlink()  # as after a cold start
+        copy = self.images / "new.raw"
+        copy.write_bytes(bytes(1 << 20))
+        self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has the guest")
+        self.wait_stopped()
+        heir = next(n for n in self.nodes if n.name == self.record("web")["owner"])
+        heir.virsh("attach-disk", "web", copy, "vdb", "--config")
+        self.wait(lambda: str(copy) in Published(heir).read_text(), "the cluster knows the disk")
+        heir.d.pvesm("guest", "disk", "remove", "web", "vdb", "--node", heir.name)
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_held_back(f"{copy} may have its last writes")
+
     def test_the_disks_of_a_leftover_definition_cannot_be_changed(self):
         self.ha("add", "vm:web", "--state", "stopped")
         self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
