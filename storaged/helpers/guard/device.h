@@ -10,9 +10,11 @@
 /* Returns the watchdog's descriptor that an earlier guard has left with systemd, or -EBADF. */
 int device_find(void);
 /*
- * Arms the watchdog, and stores the timeout that the driver chose in *timeout_s. *passed is the descriptor that
- * storaged has handed over, or -EBADF; this function takes ownership of it.
+ * Opens the watchdog, unless *fd is open. *passed is the descriptor that storaged has handed over, or -EBADF; this
+ * function takes ownership of it.
  */
+int device_open(int *fd, const char *path, int *passed, struct storaged_error *err);
+/* Like device_open(), and sets the timeout. *timeout_s gets the one that the driver chose. */
 int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, struct storaged_error *err);
 int device_feed(int fd);
 /* Stops and closes the watchdog. A watchdog that can't be stopped (nowayout) stays open, and must be fed. */

@@ -66,6 +66,19 @@ int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, str
         return 0;
 }
 
+void guard_stop_watchdog(Guard *g, bool may_be_running)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) char *path = NULL;
+        const bool must_open = may_be_running && g->state.device;
+        int none = -EBADF;
+
+        if (must_open && str_printf(&path, "%s%s", g->root, g->state.device) >= 0 &&
+            device_open(&g->device, path, &none, &err) < 0)
+                log_warning("%s", err.text);
+        device_disarm(&g->device);
+}
+
 /* Feeds the watchdog. Returns the reason for a failure, or NULL. */
 static const char *feed_watchdog(Guard *g, struct storaged_error *err)
 {
@@ -226,6 +239,9 @@ int guard_open(Guard *g, struct storaged_error *err)
                 device_close(&g->device);
                 return 0;
         }
+        /* A watchdog that can't be stopped runs on while it is disarmed, and has to be fed. */
+        if (g->rules.timeout_s == 0)
+                guard_stop_watchdog(g, true);
         guard_act(g);
         return guard_wake(g, err);
 }

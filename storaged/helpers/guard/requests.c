@@ -56,7 +56,7 @@ static void disarm(Guard *g)
 {
         if (g->rules.timeout_s > 0)
                 log_info("the watchdog is disarmed");
-        device_disarm(&g->device);
+        guard_stop_watchdog(g, g->rules.timeout_s > 0);
         g->rules.timeout_s = 0;
 }
 
@@ -83,8 +83,8 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
         if (!ha_guard_resume(&trial, now_usec(), now_usec()))
                 return error_set(err, -EAGAIN, "can't arm the watchdog: this node has no pulse with quorum");
         is_other_device = g->state.device && !str_eq(q->device, g->state.device);
-        if (is_ours && g->device >= 0 && is_other_device) {
-                device_disarm(&g->device);
+        if (is_ours && is_other_device) {
+                guard_stop_watchdog(g, g->rules.timeout_s > 0);
                 if (g->device >= 0)
                         return error_set(err, -EBUSY, "the watchdog %s can't be stopped: reboot", g->state.device);
         }

@@ -171,6 +171,31 @@ class Guard(ClusterTest):
         self.assertLess(count.stat().st_mtime - lost, yard.allows(W - 2))
         self.assertLess(self.device.stat().st_mtime - lost, yard.allows(2))
 
+    def stop_guard(self):
+        """As `systemctl stop`, which also drops the stored descriptor. Only later writes to the watchdog remain."""
+        self.guard.terminate()
+        self.assertEqual(self.guard.wait(30), 0)
+        self.device.write_bytes(b"")
+
+    def test_a_new_guard_without_a_pulse_stops_the_watchdog_that_it_disarms(self):
+        self.join(is_fenceable=False)
+        self.stop_guard()
+        self.node.corosync.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.node.corosync.send_signal, signal.SIGCONT)
+        wait_until(lambda: now() - self.last_pulse() > 2e6, "the last pulse is too old")
+        self.start()
+        self.assertEqual(self.device.read_bytes(), b"")
+        self.assertEqual(self.call("arm", timeout=0), 0)
+        self.assertEqual(self.device.read_bytes(), b"V")
+
+    def test_a_new_guard_feeds_a_disarmed_watchdog_that_cannot_be_stopped(self):
+        self.device.chmod(0o2600)  # nowayout
+        self.join()
+        self.assertEqual(self.call("arm", timeout=0), 0)
+        self.stop_guard()
+        self.start()
+        self.wait_growth(self.device)
+
     def test_unit_is_frozen_whole(self):
         hierarchy = next((p for p in (Path("/sys/fs/cgroup/unified"), Path("/sys/fs/cgroup")) if (p / "cgroup.controllers").exists()), None)
         group = hierarchy / f"storaged-guard-test-{os.getpid()}"
