@@ -151,9 +151,22 @@ static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, jso
         return search(j, args, ret, err);
 }
 
-static bool has_file(const Guest *g, const char *path, const char *volid)
+static const DiskRef *find_file(const Guest *g, const char *path, const char *volid)
 {
-        return guest_find_drive(g, path) || (volid && guest_find_disk_ref(g, volid));
+        const DiskRef *drive = guest_find_drive(g, path);
+
+        return drive || !volid ? drive : guest_find_disk_ref(g, volid);
+}
+
+/*
+ * Returns whether the file is, or has replaced, a disk that the guest had when its node was lost. A disk that was added
+ * later may be the very copy that has the last writes, which somebody has attached to look at it.
+ */
+static bool was_disk_at_loss(const Guest *g, const KnownLayers *known, const char *path, const char *volid)
+{
+        const DiskRef *disk = find_file(g, path, volid);
+
+        return strlist_has(known->detached, path) || (disk && (!known->slots || strlist_has(known->slots, disk->slot)));
 }
 
 /* Returns 1 if the volume is the target of an unfinished move, or is being switched to one of the guest's disks. */
@@ -168,8 +181,8 @@ static int is_part_of_move(Job *j, const Guest *g, const char *volid, struct sto
 }
 
 /*
- * Returns 1 if some guest or a move uses the file, or if it was another disk of this guest, even through another mount
- * of its file system.
+ * Returns 1 if another guest or a move uses the file, or if it was another disk of this guest, even through another
+ * mount of its file system.
  */
 static int is_taken(Job *j, const Guest *g, const KnownLayers *known, const Inventory *all, const char *file,
                     struct storaged_error *err)
@@ -183,12 +196,12 @@ static int is_taken(Job *j, const Guest *g, const KnownLayers *known, const Inve
                 AUTO(disk_ref_deinit) DiskRef place = { 0 };
 
                 TRY(job_guest_locate(j, *path, &place, err));
-                if (has_file(g, *path, place.volid) || strlist_has(known->detached, *path))
+                if (was_disk_at_loss(g, known, *path, place.volid))
                         return 1;
                 if (place.volid && TRY(is_part_of_move(j, g, place.volid, err)))
                         return 1;
                 INVENTORY_EACH (other, all)
-                        if (!str_eq(other->uuid, g->uuid) && has_file(other, *path, place.volid))
+                        if (!str_eq(other->uuid, g->uuid) && find_file(other, *path, place.volid))
                                 return 1;
         }
         return 0;

@@ -9,6 +9,7 @@ typedef struct KnownLayers {
         uint64_t time_s;         /* when the definition was last current */
         const StrList *scratch;  /* the scratch files of a running backup */
         const StrList *detached; /* the images of other disks, which the guest has lost since */
+        const StrList *slots;    /* the slots that have had a disk ever since the loss; NULL stands for all */
         const StrList *mirrors;  /* pairs of a disk and the target of its block job */
         bool are_bases_idle;     /* no block job was writing to the disks' backing files */
         uint64_t published_s; /* Until when the guest's node published every change of the definition; 0 if unknown. */

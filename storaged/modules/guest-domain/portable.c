@@ -18,6 +18,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/operation-lock.h"
 #include "modules/guest-domain/copy.h"
+#include "modules/guest-domain/disks-at-loss.h"
 #include "modules/guest-domain/outdated.h"
 #include "modules/guest-domain/published-domain.h"
 #include "modules/guest-domain/incidents.h"
@@ -504,12 +505,8 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
                      struct storaged_error *err)
 {
         AUTO(freep) char *status = domain_read_file(job_get_core(j), "run", p->guest.name);
-        AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
         int r = 0;
 
-        alloc_check(domain_xml_read_disks(p->domain.xml, &defined) >= 0);
-        VEC_EACH (disk, &defined.all)
-                strlist_append(&ret->images, disk->image);
         str_assign(&ret->node, job_get_core(j)->node);
         ret->has_block_job = status && strstr(status, "<blockjob ");
         ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
@@ -564,30 +561,20 @@ static int take_guards_note(Job *j, const HaOwnership *owner, const Portable *p,
 }
 
 /*
- * Records the disks that were removed between the definitions `before` and `now`, so that they are not taken for copies
- * of the remaining disks. An image that was attached only after the guest's last run may be such a copy.
- */
-static void note_detached(const char *before, const char *now, HaLastRun *last)
-{
-        AUTO(domain_disks_deinit) DomainDisks old = { 0 }, present = { 0 };
-
-        alloc_check(domain_xml_read_disks(before, &old) >= 0 && domain_xml_read_disks(now, &present) >= 0);
-        VEC_EACH (disk, &old.all) {
-                if (domain_disks_find(&present, disk->slot) || !strlist_has(&last->images, disk->image))
-                        continue;
-                if (!strlist_has(&last->detached, disk->image))
-                        strlist_append(&last->detached, disk->image);
-        }
-}
-
-/*
  * Updates what the HA profile of a stopped guest says about its last run. The definition is not marked as confirmed,
- * because a node that has taken the guest over may have rewritten it without checking the images.
+ * because a node that has taken the guest over may have rewritten it without checking the images. `before` is the
+ * previous definition, or NULL if it has not changed.
  */
-static int note_rest(Job *j, const HaOwnership *owner, const Portable *p, bool is_changed, HaProfile *stored,
+static int note_rest(Job *j, const HaOwnership *owner, const Portable *p, const char *before, HaProfile *stored,
                      struct storaged_error *err)
 {
-        if (is_changed)
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE;
+
+        TRY(job_ha_store_load_one(j, owner->id, &s, &i, err));
+        if (i != HA_NONE)
+                disks_at_loss_update(&stored->last.at_loss, s.records[i].lost_s, &p->guest, before, p->domain.xml);
+        if (before)
                 TRY(job_definition_get_time(j, owner->id, stored, &stored->last.confirmed_s, err));
         TRY(take_guards_note(j, owner, p, &stored->last, err));
         if (stored->last.mirrors.n == 0)
@@ -638,12 +625,10 @@ static int publish(Job *j, HaOwnership *owner, const char *name, struct storaged
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         is_changed = agreed && !domain_has_definition(&p.domain, agreed);
-        if (is_changed && !p.domain.is_active)
-                note_detached(agreed, p.domain.xml, &stored.last);
         if (p.domain.is_active)
                 TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else
-                TRY(note_rest(j, owner, &p, is_changed, &stored, err));
+                TRY(note_rest(j, owner, &p, is_changed ? agreed : NULL, &stored, err));
         TRY(write_copy(j, owner, name, &p, is_changed, &profile, &stored.last, err));
         if (str_eq(agreed, p.domain.xml))
                 return 0;

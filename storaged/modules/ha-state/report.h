@@ -55,6 +55,14 @@ typedef struct HaNodeReport {
         VEC(HaReportRow) rows;
 } HaNodeReport;
 
+/* The disks that a guest had when its node was lost. */
+typedef struct HaDisksAtLoss {
+        uint64_t lost_s;  /* that of the guest's HaRecord, which identifies the loss; 0 if there is none */
+        StrList images;   /* of the disks that the guest wrote */
+        StrList slots;    /* of all its disks, without the slots that have been emptied since */
+        StrList detached; /* those of `images` whose disks have been removed since */
+} HaDisksAtLoss;
+
 /* What a domain was doing when it last ran. */
 typedef struct HaLastRun {
         /*
@@ -64,8 +72,7 @@ typedef struct HaLastRun {
         uint64_t confirmed_s;
         uint64_t status_ns; /* the modification time of libvirt's status file */
         StrList scratch;    /* the scratch files of a backup */
-        StrList images;     /* the images of the definition's disks during that run */
-        StrList detached;   /* those of `images` whose disks have been removed since */
+        HaDisksAtLoss at_loss;
         bool has_block_job;
         bool has_idle_bases; /* block jobs were running, but none was committing data into a base image */
         bool is_taking_snapshot;

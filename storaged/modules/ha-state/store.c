@@ -76,6 +76,7 @@ static const JsonField record_fields[] = {
         JSON_UINT(StoredRecord, r.rescued_fence, "rescued-fence"),
         JSON_UINT(StoredRecord, r.published_s, "published"),
         JSON_UINT(StoredRecord, r.lost_s, "lost"),
+        JSON_BOOL(StoredRecord, r.was_stopped_at_loss, "stopped-at-loss"),
         JSON_UINT(StoredRecord, r.boots, "boots"),
         JSON_STRINGS(StoredRecord, tried, "tried"),
         JSON_STRINGS(StoredRecord, lacking, "lacking"),

@@ -682,8 +682,8 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_not_held_back()
 
-    # Guarantee: no-lost-write
-    def test_a_copy_that_was_attached_by_mistake_still_holds_the_guest_back(self):
+    def lose_n1_with_a_copy(self):
+        """Returns the stopped guest's next node, and an image that may have its last writes."""
         self.add_and_silence_n1()
         self.n2.d.pvesm("ha", "set", "vm:web", "--state", "stopped")
         self.cut_silent_n1()
@@ -693,12 +693,57 @@ class Libvirt(LibvirtCase):
         copy.write_bytes(bytes(1 << 20))
         self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has the guest")
         self.wait_stopped()
-        heir = next(n for n in self.nodes if n.name == self.record("web")["owner"])
+        return next(n for n in self.nodes if n.name == self.record("web")["owner"]), copy
+
+    # Guarantee: no-lost-write
+    def test_a_copy_that_was_attached_by_mistake_still_holds_the_guest_back(self):
+        heir, copy = self.lose_n1_with_a_copy()
         heir.virsh("attach-disk", "web", copy, "vdb", "--config")
         self.wait(lambda: str(copy) in Published(heir).read_text(), "the cluster knows the disk")
         heir.d.pvesm("guest", "disk", "remove", "web", "vdb", "--node", heir.name)
         self.ha("set", "vm:web", "--state", "started")
         self.wait_held_back(f"{copy} may have its last writes")
+
+    # Guarantee: no-lost-write
+    def test_a_copy_that_stays_attached_as_a_further_disk_holds_the_guest_back(self):
+        heir, copy = self.lose_n1_with_a_copy()
+        heir.virsh("attach-disk", "web", copy, "vdb", "--config")
+        self.wait(lambda: str(copy) in Published(heir).read_text(), "the cluster knows the disk")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.ha("set", "vm:web", "--state", "disabled")
+        self.wait_stopped()
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_not_held_back()
+
+    # Guarantee: no-lost-write
+    def test_a_copy_in_the_slot_of_a_removed_disk_holds_the_guest_back(self):
+        self.n1.virsh("attach-disk", "web", self.n1.d.path(self.n1.d.alloc("shared", 100, size="2M")), "vdb", "--config")
+        heir, copy = self.lose_n1_with_a_copy()
+        heir.d.pvesm("guest", "disk", "remove", "web", "vdb", "--node", heir.name)
+        heir.virsh("attach-disk", "web", copy, "vdb", "--config")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_held_back(f"{copy} may have its last writes")
+
+    def test_a_new_disk_of_a_guest_that_had_stopped_before_the_loss_is_not_taken_for_a_copy(self):
+        self.add()
+        self.wait_reported()
+        self.ha("set", "vm:web", "--state", "stopped")
+        self.wait_stopped()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.cut_silent_n1()
+        for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
+            note.unlink()  # as after a cold start
+        new = self.images / "new.raw"
+        new.write_bytes(bytes(1 << 20))
+        self.wait(lambda: self.ha("confirm-off", "n1", check=False).rc == 0, "n1 is off")
+        self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has the guest")
+        self.wait_stopped()
+        heir = next(n for n in self.nodes if n.name == self.record("web")["owner"])
+        heir.virsh("attach-disk", "web", new, "vdb", "--config")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_not_held_back()
 
     def test_the_disks_of_a_leftover_definition_cannot_be_changed(self):
         self.ha("add", "vm:web", "--state", "stopped")

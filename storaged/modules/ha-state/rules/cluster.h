@@ -159,6 +159,8 @@ typedef struct HaRecord {
         bool is_guarded;     /* the owner has confirmed that it has the guest, and that its guard would pause it */
         bool is_released;    /* HA does not control the guest at present */
         bool is_unstoppable; /* the guest has survived a kill */
+        /* The guest was stopped at `lost_s`, so it was not switching to a copy of a disk. */
+        bool was_stopped_at_loss;
 } HaRecord;
 
 #define HA_RECORD_INIT                                                                                    \

@@ -196,8 +196,10 @@ static void take_report(const Case *k)
          * request is how an administrator ends a wait for missing data.
          */
         if (outcome == HA_OUTCOME_RUNNING ? r->state != HA_STATE_FENCE
-                                          : r->state == HA_STATE_STARTED && k->request == HA_REQUEST_DISABLED)
+                                          : r->state == HA_STATE_STARTED && k->request == HA_REQUEST_DISABLED) {
                 r->published_s = r->lost_s = 0;
+                r->was_stopped_at_loss = false;
+        }
         if (is_moving(r)) {
                 take_move_report(k, outcome);
         } else if (r->state == HA_STATE_REQUEST_STOP) {
@@ -339,6 +341,7 @@ static void note_loss(const Case *k)
 
         if (r->lost_s > 0)
                 return;
+        r->was_stopped_at_loss = r->state == HA_STATE_STOPPED && r->is_guarded;
         r->published_s = n->proof == HA_PROOF_REBOOT || !r->is_guarded ? 0 : f->published_s;
         r->lost_s = f->member_s > 0 && !may_have_run_on ? f->member_s : k->round->c->wall_usec / USEC_PER_SEC;
 }

@@ -214,7 +214,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
         json_object *tops = json_get(args, "tops");
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         KnownLayers known = { .scratch = &profile.last.scratch,
-                              .detached = &profile.last.detached,
+                              .detached = &profile.last.at_loss.detached,
                               .mirrors = &profile.last.mirrors,
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
@@ -234,6 +234,8 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
         TRY(job_definition_get_time(j, g->id, &profile, &known.time_s, err));
         TRY(job_portable_read(j, g->name, &p, err));
         known.has_guards_note = has_guards_note(job_get_core(j), p.domain.uuid);
+        if (!record->was_stopped_at_loss && profile.last.at_loss.lost_s == record->lost_s)
+                known.slots = &profile.last.at_loss.slots;
         known.was_taking_snapshot = profile.last.is_taking_snapshot;
         known.are_bases_idle =
                 profile.last.confirmed_s > 0 && (!profile.last.has_block_job || profile.last.has_idle_bases);
