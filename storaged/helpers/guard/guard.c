@@ -66,17 +66,32 @@ int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, str
         return 0;
 }
 
-void guard_stop_watchdog(Guard *g, bool may_be_running)
+static bool is_driver_gone(int code)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) char *path = NULL;
-        const bool must_open = may_be_running && g->state.device;
-        int none = -EBADF;
+        return code == -ENOENT || code == -ENODEV || code == -ENXIO;
+}
 
-        if (must_open && str_printf(&path, "%s%s", g->root, g->state.device) >= 0 &&
-            device_open(&g->device, path, &none, &err) < 0)
-                log_warning("%s", err.text);
+/* Opens the watchdog that was last armed, unless its driver is gone or another program has taken it over. */
+static int reopen_watchdog(Guard *g, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int none = -EBADF, r;
+
+        if (str_printf(&path, "%s%s", g->root, g->state.device) < 0)
+                return error_set(err, -ENOMEM, MSG(OUT_OF_MEMORY, "out of memory"));
+        r = device_open(&g->device, path, &none, NULL);
+        if (r >= 0 || r == -EBUSY || is_driver_gone(r))
+                return 0;
+        return error_set(err, r, "can't open the watchdog %s to stop it: %s; it may reset this node", path,
+                         strerror(-r));
+}
+
+int guard_stop_watchdog(Guard *g, bool may_be_running, struct storaged_error *err)
+{
+        if (may_be_running && g->state.device)
+                TRY(reopen_watchdog(g, err));
         device_disarm(&g->device);
+        return 0;
 }
 
 /* Feeds the watchdog. Returns the reason for a failure, or NULL. */
@@ -210,6 +225,7 @@ static int open_files(Guard *g, struct storaged_error *err)
 
 int guard_open(Guard *g, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         uint64_t quorum_check_usec = 0, now = now_usec();
 
         TRY(open_files(g, err));
@@ -240,8 +256,8 @@ int guard_open(Guard *g, struct storaged_error *err)
                 return 0;
         }
         /* A watchdog that can't be stopped runs on while it is disarmed, and has to be fed. */
-        if (g->rules.timeout_s == 0)
-                guard_stop_watchdog(g, true);
+        if (g->rules.timeout_s == 0 && guard_stop_watchdog(g, true, &why) < 0)
+                log_warning("%s", why.text);
         guard_act(g);
         return guard_wake(g, err);
 }

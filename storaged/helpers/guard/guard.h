@@ -41,7 +41,7 @@ int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, str
  * Stops and closes the watchdog. One that can't be stopped stays open. With `may_be_running`, it is opened first if
  * necessary: systemd drops the descriptor when the unit is stopped, and the next guard opens it only to feed it.
  */
-void guard_stop_watchdog(Guard *g, bool may_be_running);
+int guard_stop_watchdog(Guard *g, bool may_be_running, struct storaged_error *err);
 void guard_drop_guest(Guard *g, size_t index);
 
 /* --- notes that tell the other nodes which disks a guest uses (notes.c) */

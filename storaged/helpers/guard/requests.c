@@ -52,12 +52,13 @@ static int refuse_condemned(struct storaged_error *err)
         return error_set(err, -EPERM, "this node is fenced: reboot it");
 }
 
-static void disarm(Guard *g)
+static int disarm(Guard *g, struct storaged_error *err)
 {
+        TRY(guard_stop_watchdog(g, g->rules.timeout_s > 0, err));
         if (g->rules.timeout_s > 0)
                 log_info("the watchdog is disarmed");
-        guard_stop_watchdog(g, g->rules.timeout_s > 0);
         g->rules.timeout_s = 0;
+        return 0;
 }
 
 static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_error *err)
@@ -73,7 +74,7 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
         if (q->timeout_s == 0) {
                 if (g->device < 0)
                         g->device = TAKE_FD(*passed);
-                disarm(g);
+                TRY(disarm(g, err));
                 g->state.is_in_charge = true;
                 return 0;
         }
@@ -84,7 +85,7 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
                 return error_set(err, -EAGAIN, "can't arm the watchdog: this node has no pulse with quorum");
         is_other_device = g->state.device && !str_eq(q->device, g->state.device);
         if (is_ours && is_other_device) {
-                guard_stop_watchdog(g, g->rules.timeout_s > 0);
+                TRY(guard_stop_watchdog(g, g->rules.timeout_s > 0, err));
                 if (g->device >= 0)
                         return error_set(err, -EBUSY, "the watchdog %s can't be stopped: reboot", g->state.device);
         }
@@ -106,7 +107,7 @@ static int retire(Guard *g, struct storaged_error *err)
         drop_ended(g);
         if (g->state.guests.n > 0)
                 return error_set(err, -EBUSY, "storaged-guard still has the guest '%s'", g->state.guests.items[0].id);
-        disarm(g);
+        TRY(disarm(g, err));
         device_close(&g->device); /* If the watchdog can't be stopped, storaged opens it again after this close. */
         g->rules.is_paused = true;
         g->state.is_in_charge = g->state.can_be_fenced = false;

@@ -71,8 +71,16 @@ class Guard(LabCase):
         self.assertTrue(self.stays_up(W + 3))
         self.must(1, "systemctl start storaged-guard")
 
+    def test_5_disarmed_after_a_stop_and_start_without_a_pulse(self):
+        self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
+        self.must(1, "pkill -STOP -x corosync; systemctl stop storaged-guard; sleep 2; systemctl start storaged-guard")
+        self.assertEqual(self.must(1, "systemctl show -P NFileDescriptorStore storaged-guard"), "0")
+        self.ask('assert not call("arm", timeout=0)')
+        self.must(1, "pkill -CONT -x corosync")
+        self.assertTrue(self.stays_up(W + 3))
+
     # Guarantee: one-writer
-    def test_5_crash_loop_does_not_delay_the_reset(self):
+    def test_6_crash_loop_does_not_delay_the_reset(self):
         self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
         self.must(1, "systemd-run sh -c 'while sleep 2; do pkill -KILL -x storaged-guard; done'")
 

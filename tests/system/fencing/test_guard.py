@@ -188,6 +188,30 @@ class Guard(ClusterTest):
         self.assertEqual(self.call("arm", timeout=0), 0)
         self.assertEqual(self.device.read_bytes(), b"V")
 
+    def test_a_watchdog_that_cannot_be_opened_is_not_reported_as_disarmed(self):
+        self.join()
+        self.stop_guard()
+        self.device.unlink()
+        self.device.mkdir()
+        self.start()
+        self.assertEqual([self.call("arm", timeout=0), self.call("retire")], [errno.EISDIR] * 2)
+        self.assertEqual((self.state()["timeout"], self.state()["in-charge"]), (W, 1))
+        self.device.rmdir()  # as if its driver had been unloaded
+        self.assertEqual(self.call("arm", timeout=0), 0)
+        self.assertEqual(self.state()["timeout"], 0)
+
+    def test_a_change_to_another_watchdog_stops_the_first(self):
+        other = self.device.with_name("watchdog1")
+        other.touch()
+        self.join()
+        self.device.chmod(0o2600)  # nowayout
+        wait_until(lambda: self.call("arm", device="/dev/watchdog1", timeout=W) == errno.EBUSY, "one that can't be stopped is kept")
+        self.wait_growth(self.device)
+        self.device.chmod(0o600)
+        wait_until(lambda: self.call("arm", device="/dev/watchdog1", timeout=W) == 0, "the other one is armed")
+        self.wait_growth(other)
+        self.assertEqual(self.device.read_bytes()[-1:], b"V")
+
     def test_a_new_guard_feeds_a_disarmed_watchdog_that_cannot_be_stopped(self):
         self.device.chmod(0o2600)  # nowayout
         self.join()
