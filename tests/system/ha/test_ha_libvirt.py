@@ -682,15 +682,15 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_not_held_back()
 
-    def lose_n1_with_a_copy(self):
+    def lose_n1_with_a_copy(self, image_format="raw"):
         """Returns the stopped guest's next node, and an image that may have its last writes."""
         self.add_and_silence_n1()
         self.n2.d.pvesm("ha", "set", "vm:web", "--state", "stopped")
         self.cut_silent_n1()
         for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
             note.unlink()  # as after a cold start
-        copy = self.images / "new.raw"
-        copy.write_bytes(bytes(1 << 20))
+        copy = self.images / f"new.{image_format}"
+        run("qemu-img", "create", "-f", image_format, str(copy), "1M")
         self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has the guest")
         self.wait_stopped()
         return next(n for n in self.nodes if n.name == self.record("web")["owner"]), copy
@@ -715,6 +715,14 @@ class Libvirt(LibvirtCase):
         self.wait_stopped()
         self.ha("set", "vm:web", "--state", "started")
         self.wait_not_held_back()
+
+    # Guarantee: no-lost-write
+    def test_a_qcow2_copy_that_is_attached_read_only_holds_the_guest_back(self):
+        heir, copy = self.lose_n1_with_a_copy("qcow2")
+        heir.virsh("attach-disk", "web", copy, "vdb", "--config", "--subdriver", "qcow2", "--mode", "readonly")
+        self.wait(lambda: str(copy) in Published(heir).read_text(), "the cluster knows the disk")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_held_back(f"{copy} may have its last writes")
 
     # Guarantee: no-lost-write
     def test_a_copy_in_the_slot_of_a_removed_disk_holds_the_guest_back(self):
