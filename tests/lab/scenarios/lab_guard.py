@@ -73,6 +73,7 @@ class Guard(LabCase):
 
     def test_5_disarmed_after_a_stop_and_start_without_a_pulse(self):
         self.ask(JOIN + 'assert not call("set-fenceable", fenceable=0)')
+        # After 2 s the last pulse is older than HA_QUORUM_CHECK_AGE_MAX_USEC, so the new guard does not open the watchdog to feed it.
         self.must(1, "pkill -STOP -x corosync; systemctl stop storaged-guard; sleep 2; systemctl start storaged-guard")
         self.assertEqual(self.must(1, "systemctl show -P NFileDescriptorStore storaged-guard"), "0")
         self.ask('assert not call("arm", timeout=0)')

@@ -196,7 +196,13 @@ class Guard(ClusterTest):
         self.start()
         self.assertEqual([self.call("arm", timeout=0), self.call("retire")], [errno.EISDIR] * 2)
         self.assertEqual((self.state()["timeout"], self.state()["in-charge"]), (W, 1))
-        self.device.rmdir()  # as if its driver had been unloaded
+        self.device.with_name("watchdog1").touch()
+        wait_until(lambda: self.call("arm", device="/dev/watchdog1", timeout=W) == errno.EISDIR, "a change to another one is refused")
+        self.device.rmdir()
+        self.device.symlink_to(self.device.name)
+        self.assertEqual(self.call("arm", timeout=0), errno.ELOOP)
+        self.assertEqual((self.state()["timeout"], self.state()["device"]), (W, "/dev/watchdog"))
+        self.device.unlink()  # as if its driver had been unloaded
         self.assertEqual(self.call("arm", timeout=0), 0)
         self.assertEqual(self.state()["timeout"], 0)
 
